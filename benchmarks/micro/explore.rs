@@ -5,14 +5,14 @@ mod reading;
 
 use criterion::{BenchmarkId, Criterion, Throughput, criterion_group, criterion_main};
 use dedalus::program::{Fact, NodeId, Program, When};
-use explorer::eval::dataflow::Dataflow;
-use explorer::system::asynchronous::{AsynchronousSystem, CopyCounting};
 use families::Family;
 use search::explore::explore;
 use semantics::budget::Budget;
 use semantics::eval::LocalStep;
 use semantics::eval::naive::Naive;
 use std::collections::BTreeSet;
+use stepper::eval::dataflow::Dataflow;
+use stepper::system::asynchronous::{AsynchronousSystem, CopyCounting};
 
 /// Returns the last node of order-recording, and an input for one of its steps: its static facts,
 /// and half of the messages as seen.

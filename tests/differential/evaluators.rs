@@ -4,7 +4,6 @@
 mod incremental;
 mod unread_variables;
 
-use explorer::eval::dataflow::Dataflow;
 use incremental::Stepper;
 use proptest::prelude::*;
 use proptest::test_runner::TestRunner;
@@ -13,6 +12,7 @@ use semantics::eval::naive::Naive;
 use semantics::eval::{EvalError, LocalStep, StepResult};
 use std::collections::BTreeMap;
 use std::sync::Mutex;
+use stepper::eval::dataflow::Dataflow;
 use support::generators::local_steps::{self, Choices, Fragment};
 use support::seeds;
 

@@ -204,7 +204,7 @@ fn the_fast_simulator_takes_the_same_runs() {
         let Some((program, _)) = read.program else { continue };
         compared += 1;
         let fast = machine::run_with(
-            &explorer::eval::fast_simulator(),
+            &stepper::eval::fast_simulator(),
             &program,
             SchedulingPolicy::Seeded(seed),
             &budget,
@@ -227,7 +227,7 @@ fn share_a_fact(one: &semantics::StepRecord, other: &semantics::StepRecord) -> b
 fn the_fast_simulator_neither_copies_facts_nor_repeats_steps() {
     let program =
         support::load::program("nodes a; n(#a, 0)@1; n(N + 1)@next :- n(N), N < 5; keep n;");
-    let simulator = explorer::eval::fast_simulator();
+    let simulator = stepper::eval::fast_simulator();
     let first = machine::run_with(&simulator, &program, SchedulingPolicy::Fifo, &Budget::default());
     assert!(share_a_fact(&first.records[0], &first.records[5]));
 

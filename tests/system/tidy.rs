@@ -71,13 +71,13 @@ const VIEWS: &[&str] =
 
 const ABSENCES: &[Absence] = &[
     Absence {
-        of: &["engines/explorer/eval", "systems/conform/incremental"],
+        of: &["engines/stepper/eval", "systems/conform/incremental"],
         except: &[],
-        absent: &["dedalus::schedule", "crate::system", "explorer::system"],
+        absent: &["dedalus::schedule", "crate::system", "stepper::system"],
         reason: "a local step does not depend on networks and schedules",
     },
     Absence {
-        of: &["engines/explorer/system"],
+        of: &["engines/stepper/system"],
         except: &[],
         absent: &["dedalus::schedule", "syntax::", "search::explore", "search::ultimate"],
         reason: "a transition system does not depend on who searches it",
@@ -111,8 +111,8 @@ const ABSENCES: &[Absence] = &[
         absent: &[
             "search::explore",
             "search::system",
-            "explorer::eval",
-            "explorer::system",
+            "stepper::eval",
+            "stepper::system",
             "semantics::eval",
         ],
         reason: "output shows what a question answered, and computes nothing",
@@ -328,7 +328,7 @@ fn nothing_for_tests_is_in_what_users_build() {
 #[test]
 fn the_tests_of_the_language_need_no_search() {
     let options = ["--package=model", "--edges=normal,build,dev"];
-    let findings = dependencies_among(&options, &["classifier", "search", "explorer"]);
+    let findings = dependencies_among(&options, &["classifier", "search", "stepper", "explorer"]);
     none("`cargo test -p model` should not have to compile these packages", findings);
 }
 

@@ -3,11 +3,11 @@
 //! Each node has several *candidates*: the snapshots that it can show after steps that no other
 //! node notices. Every combination of them is reachable, so all of them are tested.
 
-use crate::system::asynchronous::AsynchronousSystem;
-use crate::system::local::UNDEFINED_SNAPSHOT;
 use search::system::{SearchStop, TransitionError};
 use semantics::budget::Budget;
 use std::collections::BTreeMap;
+use stepper::system::asynchronous::AsynchronousSystem;
+use stepper::system::local::UNDEFINED_SNAPSHOT;
 
 /// The goal that a runtime error violates. All other goals are indices of properties.
 pub(crate) const RUNTIME_ERROR: u32 = u32::MAX;

@@ -8,16 +8,14 @@
 //!
 //! | Module | What it does |
 //! |---|---|
-//! | [`eval`] | evaluates the rules for one local step |
-//! | [`system`] | connects the nodes by a network with faults, which yields a transition system |
 //! | [`safety`] | searches all finite runs for violations of invariants (`never`) |
 //! | [`liveness`] | searches all fair runs, which also decides confluence and `finally` |
 //! | [`reduction`] | lists all reductions, such as partial-order and symmetry reduction |
 //! | [`driver`] | advances a search, with pauses and checkpoints |
 //!
-//! The graph algorithms, which know nothing about Dedalus, are in the crate [`search`]. The crate
-//! `machine` takes single runs of the same system, and `verify` chooses among the searches, replays
-//! their counterexamples and decides the verdict.
+//! The transition system is in the crate [`stepper`], and the graph algorithms, which know nothing
+//! about Dedalus, are in [`search`]. The crate `verify` chooses among the searches, replays their
+//! counterexamples and decides the verdict.
 //!
 //! # Example
 //!
@@ -48,13 +46,7 @@
 //! ```
 
 pub mod driver;
-pub mod eval;
 mod invariants;
 pub mod liveness;
 pub mod reduction;
 pub mod safety;
-pub mod system;
-
-/// A list that does not allocate while it is short. Hot loops use it because threads that allocate
-/// contend for the shared counter behind `--max-memory`.
-pub(crate) type Inline<T> = smallvec::SmallVec<T, 24>;

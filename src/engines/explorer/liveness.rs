@@ -106,8 +106,6 @@ pub use steps::FAILURE;
 
 use crate::driver::{ResumableSearch, SearchEnd};
 use crate::reduction::{Reductions, Savings};
-use crate::system::asynchronous::AsynchronousSystem;
-use crate::system::asynchronous::profile::{self, SampledState, StateProfile};
 use dedalus::program::{Feature, Program, RelationId, RuleKind};
 use expansion::ExpansionNote;
 use ids::{List, StemStateId};
@@ -124,6 +122,8 @@ use semantics::mechanism::Mechanism;
 use serde::{Deserialize, Serialize};
 use std::io;
 use stems::{FETCHED_AT_ONCE, StemSystem, StoredStems, UncoveredState, unpack_state};
+use stepper::system::asynchronous::AsynchronousSystem;
+use stepper::system::asynchronous::profile::{self, SampledState, StateProfile};
 use tables::{FairTables, TableAccess};
 
 /// Adding this many local steps to their table takes about as long as a transition.

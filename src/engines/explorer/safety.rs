@@ -44,8 +44,6 @@ use crate::driver::{ResumableSearch, SearchEnd};
 use crate::reduction::dead::{DeadMessages, PendingMessage};
 use crate::reduction::renaming::Renaming;
 use crate::reduction::{Reductions, Savings, symmetry};
-use crate::system::asynchronous::profile::{self, StateProfile};
-use crate::system::asynchronous::{AsynchronousSystem, CopyCounting};
 use dedalus::program::{Feature, Program};
 use dedalus::schedule::Schedule;
 use node_states::{NodeStates, RUNTIME_ERROR};
@@ -58,6 +56,8 @@ use semantics::budget::{Bound, Budget};
 use semantics::mechanism::Mechanism;
 use std::collections::BTreeMap;
 use std::io;
+use stepper::system::asynchronous::profile::{self, StateProfile};
+use stepper::system::asynchronous::{AsynchronousSystem, CopyCounting};
 use system::MoveSystem;
 
 /// Returns whether the safety search is sound for programs with a feature.

@@ -11,7 +11,7 @@
 use crate::log::{Event, logged_steps};
 use crate::random::SplitMix64;
 use dedalus::program::{FaultLimits, NodeId, RelationId};
-use explorer::system::network::AddressedFact;
+use stepper::system::network::AddressedFact;
 
 /// The maximum number of messages that get runs with a [`Focus`].
 const MAX_FOCUSED_MESSAGES: usize = 1 << 7;

@@ -4,9 +4,9 @@ use crate::messages::addressed;
 use crate::steps::Machine;
 use dedalus::program::{Fault, LocatedFact, NodeId};
 use dedalus::schedule::Delivered;
-use explorer::system::network::AddressedFact;
 use search::system::TransitionError;
 use semantics::StepRecord;
+use stepper::system::network::AddressedFact;
 
 impl Machine<'_> {
     /// Takes a step that the reference evaluator has taken from the same state.

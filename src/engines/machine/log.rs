@@ -6,10 +6,10 @@
 use crate::steps::Machine;
 use dedalus::program::{AffectedMessages, Fault, LocatedFact, NodeId};
 use dedalus::schedule::{Delivered, Schedule, ScheduledStep};
-use explorer::eval::store::FactId;
-use explorer::system::local::{NOTHING_SENT, StepKey};
-use explorer::system::network::AddressedFact;
 use search::system::TransitionError;
+use stepper::eval::store::FactId;
+use stepper::system::local::{NOTHING_SENT, StepKey};
+use stepper::system::network::AddressedFact;
 
 /// Selects some of the facts that a step sends. Bit i stands for those whose index is i modulo 32.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

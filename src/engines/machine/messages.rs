@@ -3,10 +3,10 @@
 use crate::log::Event;
 use crate::steps::Machine;
 use dedalus::program::{NodeId, Program, RelationId};
-use explorer::eval::store::FactId;
-use explorer::system::local::LocalId;
-use explorer::system::network::AddressedFact;
 use network::Outgoing;
+use stepper::eval::store::FactId;
+use stepper::system::local::LocalId;
+use stepper::system::network::AddressedFact;
 
 /// What it means that a local step "sends" a fact, which is also how it controls timers and inputs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

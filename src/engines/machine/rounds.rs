@@ -31,11 +31,11 @@ use crate::log::Event;
 use crate::messages::Envelope;
 use crate::steps::Machine;
 use dedalus::program::{DeliveryOrder, Feature, NodeId};
-use explorer::eval::store::FactId;
 use network::{ALL_COPIES, Contents};
 use rustc_hash::FxHashMap;
 use search::system::{SystemOutcomes as _, TransitionError};
 use semantics::budget::Bound;
+use stepper::eval::store::FactId;
 
 /// We give up on a loop that is still unfair after this many steps for each node, and a few more
 /// for each envelope.

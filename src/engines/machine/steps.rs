@@ -17,19 +17,19 @@ use crate::log::Event;
 use crate::messages::{SentKind, WalkNote};
 use crate::walk::DeliveryEffect;
 use dedalus::program::{Fact, NodeId, Program, RelationId};
-use explorer::eval::store::FactId;
-use explorer::system::asynchronous::adversary::{
-    Adversary, InjectedInput, Injections, NO_INJECTIONS,
-};
-use explorer::system::asynchronous::{AsynchronousSystem, CopyCounting, local};
-use explorer::system::cache::DirectMappedCache;
-use explorer::system::local::{LocalId, LocalTransition, NOTHING_SENT, StepKey};
-use explorer::system::network::{AddressedFact, EMPTY_BUFFER, EMPTY_INBOX};
 use network::{Network, Outgoing};
 use rustc_hash::FxHashMap;
 use search::system::{System as _, TransitionChoice, TransitionError};
 use search::words::ListInterner;
 use semantics::budget::{Bound, Budget};
+use stepper::eval::store::FactId;
+use stepper::system::asynchronous::adversary::{
+    Adversary, InjectedInput, Injections, NO_INJECTIONS,
+};
+use stepper::system::asynchronous::{AsynchronousSystem, CopyCounting, local};
+use stepper::system::cache::DirectMappedCache;
+use stepper::system::local::{LocalId, LocalTransition, NOTHING_SENT, StepKey};
+use stepper::system::network::{AddressedFact, EMPTY_BUFFER, EMPTY_INBOX};
 
 /// The maximum number of steps of a sampled run.
 pub(crate) const MAX_STEPS: u32 = 1 << 12;

@@ -15,11 +15,11 @@ use crate::messages::{Envelope, addressed};
 use crate::random::SplitMix64;
 use crate::steps::{EvaluatedStep, Machine};
 use dedalus::program::NodeId;
-use explorer::system::asynchronous::local;
-use explorer::system::local::LocalTransition;
-use explorer::system::network::AddressedFact;
 use network::ALL_COPIES;
 use search::system::TransitionError;
+use stepper::system::asynchronous::local;
+use stepper::system::local::LocalTransition;
+use stepper::system::network::AddressedFact;
 
 /// The binary logarithm of the weight of an action without delay.
 const MAX_LOG_WEIGHT: u32 = 50;

@@ -6,7 +6,7 @@
 //!
 //! A search sees states as words and choices as numbers. It learns just enough about a transition
 //! to decide which runs are fair and which facts become permanently true. Searches know nothing
-//! about Datalog, and the implementation in `explorer::system` knows nothing about searches.
+//! about Datalog, and the implementation in `stepper::system` knows nothing about searches.
 
 use crate::checkpoint::{CheckpointReader, CheckpointWriter};
 pub use dedalus::program::NodeId;
@@ -27,7 +27,7 @@ dedalus::define_id! {
 pub type CopyCount = u32;
 
 /// The count ω, which stands for any number of copies above the cap up to which the system counts
-/// exactly. See `explorer::system::network`.
+/// exactly. See `stepper::system::network`.
 pub const OMEGA: CopyCount = u32::MAX;
 
 /// Identifies a message, which is an addressee and a fact. The system numbers messages in the order

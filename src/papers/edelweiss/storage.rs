@@ -4,7 +4,6 @@
 
 use crate::relations::RelationTable;
 use dedalus::program::{NodeId, Program, RelationId};
-use explorer::system::asynchronous::{AsynchronousSystem, CopyCounting};
 use machine::{SchedulingPolicy, SimulationEnd, run};
 use search::explore::{ExplorationStop, explore};
 use search::system::SystemOutcomes as _;
@@ -12,6 +11,7 @@ use search::ultimate::fairness::GraphRegion;
 use semantics::budget::Budget;
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
+use stepper::system::asynchronous::{AsynchronousSystem, CopyCounting};
 
 /// The number of random runs that are simulated after the one in rounds.
 const RANDOM_RUNS: u64 = 8;

@@ -28,8 +28,6 @@ mod groups;
 use crate::maps::{MapId, MapTable};
 use dedalus::program::binding::Binding;
 use dedalus::program::{Fact, NodeId, Program, RelationId, Rule, RuleId, RuleKind, Value};
-use explorer::eval::seminaive::deductive_components;
-use explorer::eval::store::{FactId, FactTable};
 use facts::{BodyMatch, IndexedFacts, JoinedAtom};
 use groups::AggregateGroup;
 use rustc_hash::FxHashMap;
@@ -38,6 +36,8 @@ use semantics::eval::naive::{self, Addressee, GroupKey, GroupMembers};
 use semantics::eval::{EvalError, RuntimeError};
 use semantics::snapshot::located;
 use std::collections::{BTreeMap, BTreeSet};
+use stepper::eval::seminaive::deductive_components;
+use stepper::eval::store::{FactId, FactTable};
 
 /// The component and the stratum of inductive and async heads, which no rule reads in this step.
 const AFTER_DEDUCTION: usize = usize::MAX;

@@ -27,11 +27,11 @@ use dedalus::program::{
     Atom, Destination, Expr, Fact, Head, HeadTerm, LocatedFact, NegatedTerm, NodeId, Program,
     Relation, RelationId, Rule, RuleId, RuleKind, Term, Value, VariableId,
 };
-use explorer::eval::dataflow::Dataflow;
-use explorer::eval::store::{FactId, FactTable};
 use semantics::budget::Budget;
 use semantics::eval::EvalError;
 use std::collections::BTreeSet;
+use stepper::eval::dataflow::Dataflow;
+use stepper::eval::store::{FactId, FactTable};
 
 /// Returns the ultimate model of every fair run, restricted to the output relations. Returns `None`
 /// if the program is not in Dedalus⁺.

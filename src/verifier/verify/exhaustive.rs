@@ -22,12 +22,12 @@ use dedalus::program::{Fact, Feature};
 use explorer::driver::{Driver, SearchEnd, Storage};
 use explorer::liveness::FairSearch;
 use explorer::safety::SafetySearch;
-use explorer::system::asynchronous::AsynchronousSystem;
 use reference::{ReferenceSearches, ReferenceStep};
 use search::explore::SearchProgress;
 use semantics::budget::Bound;
 use semantics::mechanism::Mechanism;
 use shorten::shorten_violations;
+use stepper::system::asynchronous::AsynchronousSystem;
 use tracing::{debug, info};
 
 /// The search for one task, across all the algorithms that it goes through.

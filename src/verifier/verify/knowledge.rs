@@ -20,10 +20,10 @@ use dedalus::source::Span;
 pub use error_free::ErrorFree;
 pub(crate) use error_free::evaluated_observers;
 pub use explorer::liveness::RunEnding;
-pub use explorer::system::asynchronous::profile::StateProfile;
 use semantics::budget::Bound;
 pub use status::{DivergentRuns, HoldsBy, KnownStatus, RefutingRuns};
 use std::collections::{BTreeMap, BTreeSet};
+pub use stepper::system::asynchronous::profile::StateProfile;
 pub use stop_reason::StopReason;
 
 /// An ultimate model: the output facts that become permanently true in a run.

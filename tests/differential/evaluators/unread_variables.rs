@@ -3,7 +3,6 @@
 
 use super::incremental::Stepper;
 use dedalus::program::{Fact, NodeId, Program, Value};
-use explorer::eval::dataflow::Dataflow;
 use rand::rngs::ChaCha8Rng;
 use rand::seq::IndexedRandom as _;
 use rand::{RngExt as _, SeedableRng as _};
@@ -11,6 +10,7 @@ use semantics::budget::Budget;
 use semantics::eval::LocalStep as _;
 use semantics::eval::naive::Naive;
 use std::collections::BTreeSet;
+use stepper::eval::dataflow::Dataflow;
 use support::load::program;
 use support::seeds;
 use witness::provenance::rules::firings;

@@ -4,12 +4,12 @@
 
 use super::asp::{fact_term, value_term};
 use dedalus::program::{Fact, LocatedFact, NodeId, Program, RelationId, When};
-use explorer::system::asynchronous::{AsynchronousSystem, CopyCounting};
 use search::system::{System, SystemOutcomes as _, TransitionEffect};
 use semantics::budget::Budget;
 use semantics::eval::naive::Naive;
 use semantics::eval::{LocalStep, StepResult};
 use std::collections::{BTreeMap, BTreeSet};
+use stepper::system::asynchronous::{AsynchronousSystem, CopyCounting};
 
 /// A run as a set of the atoms `at(T,N,K)`, `delivered(T,F)` and `holds(T,F)`.
 pub type Trace = BTreeSet<String>;

@@ -169,7 +169,7 @@ fn uses(source: &Source, path: &str) -> bool {
         return names(&code, &format!("{name}::"));
     }
 
-    // Some modules have the name of another crate, such as `explorer::system::network`.
+    // Some modules have the name of another crate, such as `stepper::system::network`.
     let owner = crate_of(path).rsplit('/').next().expect("a path has a last segment");
     let manifest = root().join(crate_of(&source.file)).join("Cargo.toml");
     let manifest = fs::read_to_string(manifest).expect("a readable manifest");

@@ -33,12 +33,12 @@ use super::ids::{ConfigurationId, List, MessageId};
 use super::states::GlobalState;
 use super::steps::Steps;
 use super::tables::{FairTables, TableAccess, TableQuery};
-use crate::Inline;
 use crate::reduction::ReductionBug;
 use dedalus::plant_bug;
 use dedalus::program::NodeId;
 use search::system::SearchStop;
 use serde::{Deserialize, Serialize};
+use stepper::Inline;
 
 /// For each node, how many of its [`SendingStep`]s are included. Zeros at the end are left out.
 pub(super) type Past = List<u32>;

@@ -12,12 +12,12 @@ use super::ids::{List, OutcomeId};
 use super::judge::StemCoverage;
 use super::outcomes::{CRASHED, LocatedFactId, OutcomeReplayer, RunEnding};
 use super::{FairSearchOptions, OutcomeDetail};
-use crate::eval::store::FactId;
 use bytemuck::cast_slice;
 use dedalus::program::{LocatedFact, NodeId, RelationId};
 use dedalus::schedule::Schedule;
 use search::system::SearchStop;
 use search::words::SliceInterner;
+use stepper::eval::store::FactId;
 
 /// If a verdict is enough, we replay at most this many outcomes to see whether they are real.
 const MAX_REPLAYS_FOR_VERDICT: usize = 64;

@@ -10,10 +10,10 @@ use super::ids::{GoalIndex, LoopStateId, SnapshotWord};
 use super::loops::{LoopEdge, LoopGraph};
 use super::tables::FairTables;
 use super::walks::{edges_from, extend_walk};
-use crate::system::local::EMPTY_SNAPSHOT;
 use dedalus::program::NodeId;
 use search::system::SearchStop;
 use search::words::{SliceInterner, number};
+use stepper::system::local::EMPTY_SNAPSHOT;
 
 /// A goal, and a walk in a fair component that ends with a snapshot which contradicts it.
 pub(super) struct LoopContradiction {

@@ -18,7 +18,6 @@ use super::stems::StemMove;
 use super::steps::StepAction;
 use super::tables::{TableAccess, TableQuery};
 use super::transitions::{Transition, TransitionKind};
-use crate::Inline;
 use crate::reduction::ReductionBug;
 use bytemuck::cast_slice;
 use dedalus::plant_bug;
@@ -26,6 +25,7 @@ use dedalus::program::NodeId;
 use search::cover::Expansion;
 use search::system::SearchStop;
 use semantics::mechanism::Mechanism;
+use stepper::Inline;
 
 /// Something about an expanded state that the search has to follow up after the round.
 #[derive(Debug, Clone, Copy)]

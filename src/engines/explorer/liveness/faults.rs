@@ -13,12 +13,12 @@ use super::messages::Mail;
 use super::states::{GlobalState, error_to_stop};
 use super::steps::StepAction;
 use super::tables::{FairTables, TableAccess, TableQuery};
-use crate::system::asynchronous::adversary::{
-    FaultCounts, INITIAL_ADVERSARY_STATE, InjectedInput, Injections,
-};
-use crate::system::network::AddressedFact;
 use bytemuck::{Pod, Zeroable};
 use search::system::SearchStop;
+use stepper::system::asynchronous::adversary::{
+    FaultCounts, INITIAL_ADVERSARY_STATE, InjectedInput, Injections,
+};
+use stepper::system::network::AddressedFact;
 
 /// The faults that strike a step, and what the step then does to the rest of the system.
 #[derive(Debug, Clone, Copy, Default, Pod, Zeroable)]

@@ -11,7 +11,7 @@ use std::marker::PhantomData;
 
 dedalus::define_id! {
     /// Identifies a [`super::steps::LocalStateInfo`]. It is unique across nodes, whereas the
-    /// evaluator's [`crate::system::local::LocalId`] is unique only within one node.
+    /// evaluator's [`stepper::system::local::LocalId`] is unique only within one node.
     pub struct LocalRef;
     /// Identifies a [`super::messages::MessageInfo`].
     pub struct MessageId;

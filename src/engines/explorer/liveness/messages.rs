@@ -7,12 +7,12 @@
 use super::counters::CounterSet;
 use super::ids::{List, MessageId};
 use super::steps::Steps;
-use crate::eval::store::FactId;
-use crate::system::network::AddressedFact;
 use bytemuck::{Pod, Zeroable};
 use dedalus::program::{Fact, NodeId, Program, RelationId, SendKey};
 use search::words::number;
 use serde::{Deserialize, Serialize};
+use stepper::eval::store::FactId;
+use stepper::system::network::AddressedFact;
 
 /// How a fact reaches a node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]

@@ -10,10 +10,10 @@ use super::states::{GlobalState, error_to_stop};
 use super::steps::FAILURE;
 use super::tables::{FairTables, TableAccess, TableQuery};
 use crate::invariants::{SnapshotViolations, test_combinations};
-use crate::system::asynchronous::parts::{Parts as _, StatePart};
 use search::system::SearchStop;
 use search::system::TransitionError;
 use serde::{Deserialize, Serialize};
+use stepper::system::asynchronous::parts::{Parts as _, StatePart};
 
 /// All that observers can see in a state and on its *silent paths*, which consist of steps that no
 /// other node notices. The *silent closure* of a node is all that these paths reach.

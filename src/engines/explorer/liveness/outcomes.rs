@@ -21,10 +21,7 @@ use super::ids::{List, OutcomeId, SliceSet};
 use super::judge::StemCoverage;
 use super::loops::{LoopEdge, LoopGraph};
 use super::tables::{FairTables, TableQuery};
-use crate::eval::store::FactId;
 use crate::reduction::ReductionBug;
-use crate::system::local::FactBounds;
-use crate::system::network::AddressedFact;
 use bytemuck::cast_slice;
 use dedalus::plant_bug;
 use dedalus::program::{Feature, LocatedFact, NodeId};
@@ -33,6 +30,9 @@ use rustc_hash::FxHashSet;
 use search::system::SearchStop;
 use search::words::SliceInterner;
 use std::collections::BTreeSet;
+use stepper::eval::store::FactId;
+use stepper::system::local::FactBounds;
+use stepper::system::network::AddressedFact;
 
 /// Takes the place of the output facts of a node that has crashed.
 pub(super) const CRASHED: List<FactId> = List::NONE;

@@ -7,12 +7,12 @@ use super::ids::{ConfigurationId, MessageId, TransitionId};
 use super::messages::{Mail, MessagesTo};
 use super::tables::{FairTables, TableAccess, TableQuery};
 use super::transitions::{Transition, TransitionKind};
-use crate::system::asynchronous::adversary::INITIAL_ADVERSARY_STATE;
-use crate::system::asynchronous::profile::{SampledFact, SampledState};
 use dedalus::program::NodeId;
 use search::system::SearchStop;
 use search::system::{OMEGA, TransitionError};
 use semantics::budget::Bound;
+use stepper::system::asynchronous::adversary::INITIAL_ADVERSARY_STATE;
+use stepper::system::asynchronous::profile::{SampledFact, SampledState};
 
 /// A state of the whole system.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]

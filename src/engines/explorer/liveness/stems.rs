@@ -29,8 +29,6 @@ use super::observers::ObserverView;
 use super::states::GlobalState;
 use super::tables::{FairTables, TableAccess, TableQuery};
 use crate::reduction::ReductionBug;
-use crate::system::asynchronous::adversary::INITIAL_ADVERSARY_STATE;
-use crate::system::network::AddressedFact;
 use bytemuck::{Pod, Zeroable, cast, cast_slice, cast_slice_mut};
 use dedalus::plant_bug;
 use rustc_hash::FxHashMap;
@@ -39,6 +37,8 @@ use search::system::OMEGA;
 use search::system::SearchStop;
 use search::words::{map_growth, number};
 use semantics::mechanism::Mechanism;
+use stepper::system::asynchronous::adversary::INITIAL_ADVERSARY_STATE;
+use stepper::system::network::AddressedFact;
 
 /// The number of states that are read from the store at a time.
 pub(super) const FETCHED_AT_ONCE: usize = 1 << 10;

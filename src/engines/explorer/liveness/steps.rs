@@ -15,10 +15,7 @@ use super::counters::CounterSet;
 use super::ids::{GoalIndex, List, LocalRef, MessageId, SnapshotWord, StepId};
 use super::messages::{IncomingChannel, Mail, MessageInfo, MessageSource};
 use super::monotonicity::{RelationTreatment, is_additive, treatments};
-use crate::eval::store::FactId;
 use crate::reduction::ReductionBug;
-use crate::system::asynchronous::{AsynchronousSystem, CopyCounting};
-use crate::system::local::LocalId;
 use bytemuck::{Pod, cast_slice};
 use dedalus::plant_bug;
 use dedalus::program::{Fact, NodeId, Program};
@@ -27,6 +24,9 @@ use search::system::SearchStop;
 use search::words::{SliceInterner, growth_of, map_growth};
 use semantics::budget::Budget;
 use serde::{Deserialize, Serialize};
+use stepper::eval::store::FactId;
+use stepper::system::asynchronous::{AsynchronousSystem, CopyCounting};
+use stepper::system::local::LocalId;
 
 /// Takes the place of the index of a violated property if a step fails, because it has a runtime
 /// error or exceeds a limit such as `--max-facts`.

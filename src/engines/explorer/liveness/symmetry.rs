@@ -26,18 +26,18 @@ use super::messages::MessageInfo;
 use super::states::GlobalState;
 use super::steps::{LocalStateInfo, StepInfo, Steps};
 use super::tables::{FairTables, TableAccess};
-use crate::Inline;
-use crate::eval::store::{FactId, SetId};
 use crate::reduction::ReductionBug;
 use crate::reduction::renaming::{IDENTITY, ImageKey, Renaming, RenamingScratch};
-use crate::system::asynchronous::parts::{Parts, StateItem, StatePart};
-use crate::system::local::LocalId;
 use bytemuck::Pod;
 use dedalus::plant_bug;
 use dedalus::program::Value;
 use dedalus::program::{Fact, NodeId, Program};
 use search::system::SearchStop;
 use search::words::number;
+use stepper::Inline;
+use stepper::eval::store::{FactId, SetId};
+use stepper::system::asynchronous::parts::{Parts, StateItem, StatePart};
+use stepper::system::local::LocalId;
 
 /// Applies one permutation to the entries of the tables.
 #[derive(Clone, Copy)]

@@ -10,13 +10,13 @@
 //! state (the number of one local state or buffer, for example) can be cached, and so can that of
 //! each set in a local state. A collision of hashes can only make the reduction less effective.
 
-use crate::Inline;
-use crate::eval::store::{EMPTY_SET, SetId};
-use crate::system::asynchronous::parts::{Parts, StateItem, StatePart};
 use dedalus::program::{NodeId, Value};
 use dedalus::value::CompoundShape;
 use rustc_hash::FxHashMap;
 use search::words::map_growth;
+use stepper::Inline;
+use stepper::eval::store::{EMPTY_SET, SetId};
+use stepper::system::asynchronous::parts::{Parts, StateItem, StatePart};
 
 /// Each occurrence adds this to a color, along with a much smaller hash. Values are thus sorted by
 /// how often they occur, for example in messages, before their other differences count.

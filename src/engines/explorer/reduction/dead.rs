@@ -51,16 +51,16 @@
 //! happen at other nodes.
 
 use super::ReductionBug;
-use crate::eval::store::FactId;
-use crate::system::local::{LocalId, LocalSteps};
-use crate::system::network::EMPTY_BUFFER;
-use crate::system::network::traffic::Traffic;
 use dedalus::plant_bug;
 use dedalus::program::{NodeId, Program, RelationId};
 use rustc_hash::{FxHashMap, FxHashSet};
 use search::system::BufferId;
 use semantics::budget::{Bound, Budget};
 use serde::{Deserialize, Serialize};
+use stepper::eval::store::FactId;
+use stepper::system::local::{LocalId, LocalSteps};
+use stepper::system::network::EMPTY_BUFFER;
+use stepper::system::network::traffic::Traffic;
 
 /// The number of deliveries that are evaluated between two checks of the budget.
 const EVALUATIONS_BETWEEN_CHECKS: usize = 256;

@@ -22,9 +22,9 @@
 //! At `a`, the snapshot `{acked(1), acked(2)}` subsumes `{acked(1)}`. At `b`, the empty snapshot
 //! subsumes `{stored(1)}`. So one of these four combinations is enough to find any violation.
 
-use crate::eval::store::FactId;
 use dedalus::graph::reachable;
 use dedalus::program::{Program, RelationId, Rule};
+use stepper::eval::store::FactId;
 
 /// How observer rules read a relation.
 #[derive(Debug, Clone, Copy, Default)]

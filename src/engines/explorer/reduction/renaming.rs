@@ -20,13 +20,13 @@
 
 use super::colors::{ColorShare, Palette};
 use super::symmetry::renamed;
-use crate::Inline;
-use crate::system::asynchronous::parts::{Parts, StatePart};
-use crate::system::local::LocalId;
 use dedalus::program::{Fact, NodeId, Program, Value};
 use rustc_hash::FxHashMap;
 use search::words::{growth_of, map_growth, number};
 use std::ops::Range;
+use stepper::Inline;
+use stepper::system::asynchronous::parts::{Parts, StatePart};
+use stepper::system::local::LocalId;
 
 /// The maximum number of values that are renamed.
 const MAX_VALUES: usize = 1 << 8;

@@ -13,10 +13,8 @@
 use super::FetchedStates;
 use super::node_states::{NodeStateId, NodeStep, RUNTIME_ERROR};
 use super::system::MoveSystem;
-use crate::eval::store::FactId;
 use crate::reduction::names::ValuePermutation;
 use crate::reduction::renaming::RenamingScratch;
-use crate::system::asynchronous::buffer;
 use dedalus::program::{LocatedFact, NodeId};
 use dedalus::schedule::{Delivered, Schedule, ScheduledStep};
 use search::cover::{CoverSearch, MonotoneSystem as _};
@@ -24,6 +22,8 @@ use search::system::SearchStop;
 use search::system::{OMEGA, TransitionChoice};
 use semantics::budget::Bound;
 use std::collections::BTreeMap;
+use stepper::eval::store::FactId;
+use stepper::system::asynchronous::buffer;
 
 /// No further loop is added to a run with this many steps.
 const MAX_STEPS: usize = 1 << 16;

@@ -30,15 +30,15 @@ use super::node_states::NO_SNAPSHOT;
 use super::system::MoveSystem;
 use crate::reduction::ReductionBug;
 use crate::reduction::renaming::RenamingScratch;
-use crate::system::asynchronous::parts::{Parts as _, StatePart};
-use crate::system::asynchronous::{buffer, set_buffer};
-use crate::system::network::traffic::Traffic;
 use dedalus::plant_bug;
 use dedalus::program::NodeId;
 use search::cover::{Expansion, MonotoneSystem, WordOrder};
 use search::system::SearchStop;
 use search::system::{BufferId, OMEGA};
 use semantics::mechanism::Mechanism;
+use stepper::system::asynchronous::parts::{Parts as _, StatePart};
+use stepper::system::asynchronous::{buffer, set_buffer};
+use stepper::system::network::traffic::Traffic;
 
 // The kinds of words that are compared as multisets.
 const BUFFER: u32 = 0;

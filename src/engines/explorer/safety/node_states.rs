@@ -11,12 +11,6 @@ pub(super) use crate::invariants::RUNTIME_ERROR;
 use crate::reduction::dead::{DeadMessages, LocalEdge};
 use crate::reduction::renaming::Renaming;
 use crate::reduction::{ReductionBug, Reductions};
-use crate::system::asynchronous::adversary::NO_INJECTIONS;
-use crate::system::asynchronous::parts::{Parts as _, StatePart};
-use crate::system::asynchronous::{AsynchronousSystem, buffer, local, set_buffer, set_local};
-use crate::system::local::LocalId;
-use crate::system::network::EMPTY_BUFFER;
-use crate::system::network::traffic::Traffic;
 use bytemuck::{Pod, Zeroable, cast_slice};
 use dedalus::plant_bug;
 use dedalus::program::NodeId;
@@ -32,6 +26,12 @@ use semantics::budget::{Bound, Budget};
 use serde::{Deserialize, Serialize};
 use std::io;
 use std::ops::Range;
+use stepper::system::asynchronous::adversary::NO_INJECTIONS;
+use stepper::system::asynchronous::parts::{Parts as _, StatePart};
+use stepper::system::asynchronous::{AsynchronousSystem, buffer, local, set_buffer, set_local};
+use stepper::system::local::LocalId;
+use stepper::system::network::EMPTY_BUFFER;
+use stepper::system::network::traffic::Traffic;
 
 /// The maximum number of equal entries in an ordered channel. Loops that add such entries cannot be
 /// accelerated (summed up by a count of ω, or "any number"), so the search gives up when they pile

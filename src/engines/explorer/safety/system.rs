@@ -2,7 +2,7 @@
 //! move is a *silent path*, whose steps no other node notices, and one more step.
 //!
 //! A state is a slice of words, as in
-//! [`AsynchronousSystem`](crate::system::asynchronous::AsynchronousSystem): a local state and a
+//! [`AsynchronousSystem`](stepper::system::asynchronous::AsynchronousSystem): a local state and a
 //! buffer for each node, and then, if the program needs them, the precedence, a snapshot for each
 //! node, the history and the adversary. A node has `NO_SNAPSHOT` if it is enough to test the
 //! snapshots along its silent paths.
@@ -15,8 +15,6 @@ use super::moves::MoveSummary;
 use super::node_states::{NodeState, NodeStates, NodeStep, OutgoingMessages};
 use crate::invariants::{SnapshotViolations, test_combinations};
 use crate::reduction::renaming::{IDENTITY, RenamingMiss, RenamingScratch};
-use crate::system::asynchronous::{buffer, local, set_buffer};
-use crate::system::local::LocalId;
 use dedalus::program::NodeId;
 use rustc_hash::FxHashMap;
 use search::checkpoint::{CheckpointReader, CheckpointWriter};
@@ -26,6 +24,8 @@ use search::system::{BufferId, System as _};
 use search::words::map_growth;
 use std::io;
 use std::ops::Range;
+use stepper::system::asynchronous::{buffer, local, set_buffer};
+use stepper::system::local::LocalId;
 
 /// Adding newly sent messages to the buffer of a node. Its local state decides which of them can no
 /// longer have an effect, and are dropped as *dead*.

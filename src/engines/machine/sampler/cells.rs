@@ -14,11 +14,11 @@ use dedalus::program::{
     VariableId,
 };
 use dedalus::sorts::Unifier;
-use explorer::system::asynchronous::local;
-use explorer::system::cache::DirectMappedCache;
-use explorer::system::local::LocalId;
 use rustc_hash::FxHashMap;
 use std::sync::Arc;
+use stepper::system::asynchronous::local;
+use stepper::system::cache::DirectMappedCache;
+use stepper::system::local::LocalId;
 
 /// A set of nodes, with one bit for each.
 type Holders = u64;

@@ -8,12 +8,12 @@ use crate::rounds::{FairLoop, RoundDelivery};
 use crate::steps::Machine;
 use dedalus::program::{LocatedFact, NodeId};
 use dedalus::schedule::Schedule;
-use explorer::eval::store::FactId;
-use explorer::system::network::AddressedFact;
 use itertools::Itertools;
 use rustc_hash::FxHashMap;
 use search::system::TransitionError;
 use std::collections::BTreeSet;
+use stepper::eval::store::FactId;
+use stepper::system::network::AddressedFact;
 
 /// The maximum number of outcomes. Further ones are ignored.
 const MAX_OUTCOMES: usize = 1 << 10;

@@ -5,13 +5,13 @@ use dedalus::program::binding::{Binding, VariableUses, value_of};
 use dedalus::program::{
     Atom, Expr, Fact, NegatedAtom, NegatedTerm, RelationId, Rule, Term, Value, scalar,
 };
-use explorer::eval::store::{FactId, FactTable, hash_row};
 use itertools::Itertools;
 use rustc_hash::FxHashMap;
 use semantics::budget::Budget;
 use semantics::eval::naive::{match_atom, matches_term};
 use semantics::eval::{EvalError, RuntimeError};
 use std::collections::{BTreeMap, BTreeSet};
+use stepper::eval::store::{FactId, FactTable, hash_row};
 
 /// When joins are ordered, each bound column is estimated to leave one of 2⁶ facts.
 const SELECTIVITY_BITS: usize = 6;

@@ -2,12 +2,12 @@
 //! which its lines probably happened.
 
 use dedalus::program::{Fact, NodeId, Program, RelationId};
-use explorer::eval::store::{FactId, FactTable};
 use rustc_hash::FxHashMap;
 use semantics::facts::SortedFacts as _;
 use semantics::log::{LoggedFault, LoggedStep};
 use std::collections::BTreeSet;
 use std::ops::Index;
+use stepper::eval::store::{FactId, FactTable};
 
 /// The index of a line in the whole log.
 pub(super) type LineIndex = u32;

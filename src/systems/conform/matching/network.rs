@@ -28,8 +28,8 @@
 
 use crate::maps::{MapId, MapTable};
 use dedalus::program::{NodeId, Program};
-use explorer::eval::store::{FactId, FactTable};
 use std::collections::{BTreeMap, BTreeSet};
+use stepper::eval::store::{FactId, FactTable};
 
 /// Stands for any number of copies of a message, like ω in a coverability graph.
 pub(super) const UNBOUNDED: u32 = u32::MAX;

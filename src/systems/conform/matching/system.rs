@@ -18,9 +18,6 @@ use crate::incremental::{
 };
 use crate::maps::MapId;
 use dedalus::program::{FaultLimits, Feature, NodeId, Program, When};
-use explorer::eval::store::FactId;
-use explorer::system::local::ObservedRelations;
-use explorer::system::network::durations::TimerOrder;
 use observe::ObservedStep;
 use rustc_hash::FxHashMap;
 use semantics::budget::Budget;
@@ -28,6 +25,9 @@ use semantics::eval::{EvalError, RuntimeError};
 use semantics::log::{LogGuarantees, LoggedFault, LoggedStep};
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
+use stepper::eval::store::FactId;
+use stepper::system::local::ObservedRelations;
+use stepper::system::network::durations::TimerOrder;
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub(super) struct State {

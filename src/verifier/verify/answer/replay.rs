@@ -7,11 +7,11 @@
 use crate::knowledge::{DivergentRuns, StopReason};
 use dedalus::program::{Feature, LocatedFact, Program, Property};
 use dedalus::schedule::Schedule;
-use explorer::eval::fast_simulator;
 use semantics::budget::{Bound, Budget};
 use semantics::divergence::{check_divergence, check_faults};
 use semantics::replay::{ClaimError, HISTORY, LassoError, LassoRun, check_claim, check_lasso};
 use semantics::violation::{Violation, check_violation};
+use stepper::eval::fast_simulator;
 use witness::decision::Decision;
 use witness::narrow::{NarrowedRuns, narrow};
 use witness::shrink::{ScheduleClaim, shrink_schedule};

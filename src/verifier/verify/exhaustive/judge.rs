@@ -14,14 +14,14 @@ use crate::statistics::SearchStatistics;
 use crate::task::{LARGE_SEARCH, Task};
 use bitvec::vec::BitVec;
 use dedalus::schedule::Schedule;
-use explorer::system::asynchronous::AsynchronousSystem;
-use explorer::system::asynchronous::profile::StateProfile;
 use search::explore::{Exploration, ExplorationStop, StateGraph};
 use search::system::{CountsMessages as _, System, TransitionError};
 use search::ultimate::fairness::GraphRegion;
 use search::ultimate::{FairRunAnalysis, analyze_fair_runs, lasso};
 use semantics::budget::{Bound, Budget};
 use semantics::violation::failing_step;
+use stepper::system::asynchronous::AsynchronousSystem;
+use stepper::system::asynchronous::profile::StateProfile;
 
 /// A finished reference search, and what is needed to evaluate it.
 pub(super) struct Judge<'p> {

@@ -4,7 +4,7 @@
 //! abstraction, close to the ω of Karp and Miller's coverability tree (JCSS 1969,
 //! <https://doi.org/10.1016/S0022-0000(69)80011-5>). The search counts copies exactly until it
 //! finds a loop that adds copies of a message. It then starts over, and counts such a *pumped*
-//! message only up to a *cap* K, above which the count is ω ([`explorer::system::network`]). The
+//! message only up to a *cap* K, above which the count is ω ([`stepper::system::network`]). The
 //! resulting graph is read in two ways:
 //!
 //! - The whole graph contains all runs, and perhaps more. So a fact that is in all its outcomes is
@@ -27,13 +27,13 @@ use crate::statistics::SearchStatistics;
 use crate::task::Task;
 use dedalus::program::Program;
 use explorer::driver::Storage;
-use explorer::system::asynchronous::{AsynchronousSystem, CopyCounting};
-use explorer::system::network::MAX_DELIVERIES;
 use search::explore::{
     Exploration, ExplorationStatistics, ExplorationStop, ReferenceSearch, SearchProgress,
 };
 use search::system::{System as _, SystemTables as _};
 use semantics::budget::Bound;
+use stepper::system::asynchronous::{AsynchronousSystem, CopyCounting};
+use stepper::system::network::MAX_DELIVERIES;
 use tracing::info;
 
 /// The cap of the first search.

@@ -8,9 +8,9 @@ use super::judge::Judge;
 use super::reference::FIRST_CAP;
 use crate::knowledge::Evidence;
 use crate::task::Task;
-use explorer::system::asynchronous::{AsynchronousSystem, CopyCounting};
 use search::explore::ReferenceSearch;
 use semantics::budget::Budget;
+use stepper::system::asynchronous::{AsynchronousSystem, CopyCounting};
 
 /// The search may have this many states, however small the reduced search was.
 const MIN_STATES: usize = 1 << 12;

@@ -40,11 +40,11 @@ use dedalus::program::{
     RelationId, Rule, RuleKind, Term, Value, VariableId,
 };
 use dedalus::source::Span;
-use explorer::eval::seminaive::deductive_components;
 use explorer::reduction::{ReductionBug, Reductions};
 use itertools::Itertools;
 use semantics::mechanism::Mechanism;
 use std::collections::BTreeMap;
+use stepper::eval::seminaive::deductive_components;
 
 pub(crate) const NAME: &str = "expired facts";
 

@@ -64,7 +64,7 @@ fn limits_are_checked_while_levels_are_narrow() {
     let budget = Budget { max_states: 20_000, ..Budget::default() };
     let counting = Default::default();
     let mut system =
-        explorer::system::asynchronous::AsynchronousSystem::new(&program, &budget, &counting);
+        stepper::system::asynchronous::AsynchronousSystem::new(&program, &budget, &counting);
     let mut search = search::explore::ReferenceSearch::new(&mut system, budget.clone(), None);
     while search.progress().expanded < 1_000 {
         assert!(search.step(&mut system));

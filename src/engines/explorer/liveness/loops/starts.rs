@@ -19,11 +19,11 @@ use crate::liveness::rest::RestPoint;
 use crate::liveness::states::GlobalState;
 use crate::liveness::stems::{FETCHED_AT_ONCE, StoredStems, UncoveredState};
 use crate::liveness::tables::{FairTables, TableAccess, TableQuery};
-use crate::system::local::EMPTY_SNAPSHOT;
 use rustc_hash::FxHashMap;
 use search::system::SearchStop;
 use search::words::number;
 use std::collections::BTreeMap;
+use stepper::system::local::EMPTY_SNAPSHOT;
 
 /// The most combinations of snapshots, or of groups of them, that we test in order to save starts.
 const MAX_SNAPSHOT_TESTS: usize = 1 << 8;

@@ -48,10 +48,10 @@ use crate::liveness::states::GlobalState;
 use crate::liveness::tables::{FairTables, TableAccess, TableQuery};
 use crate::liveness::transitions::{Transition, TransitionKind};
 use crate::reduction::ReductionBug;
-use crate::system::asynchronous::adversary::FaultCounts;
 use dedalus::plant_bug;
 use dedalus::program::NodeId;
 use search::system::SearchStop;
+use stepper::system::asynchronous::adversary::FaultCounts;
 
 impl TableAccess<'_, '_> {
     /// Returns the first eager transition of a state, if it has one.

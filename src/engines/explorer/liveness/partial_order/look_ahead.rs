@@ -9,7 +9,6 @@
 //! Messages are never used up, and nodes are never combined into global states. The result is thus
 //! too large, which is safe, but it is cheap to compute and easy to memoize.
 
-use crate::Inline;
 use crate::liveness::configurations::Configuration;
 use crate::liveness::counters::CounterSet;
 use crate::liveness::ids::{ConfigurationId, List, LocalRef, MessageId, StepId};
@@ -21,6 +20,7 @@ use dedalus::plant_bug;
 use dedalus::program::NodeId;
 use rustc_hash::{FxHashMap, FxHashSet};
 use search::system::SearchStop;
+use stepper::Inline;
 
 /// The worklist of the fixed point. Callers drive the iteration, because they treat some nodes
 /// specially, and stop at the first conflict.

@@ -34,7 +34,6 @@
 //! fault or takes a limited input. So it can go first.
 
 use super::look_ahead::LookAhead;
-use crate::Inline;
 use crate::liveness::configurations::{Configuration, Precision};
 use crate::liveness::ids::{ConfigurationId, List, MessageId};
 use crate::liveness::messages::MessagesTo;
@@ -44,6 +43,7 @@ use crate::reduction::ReductionBug;
 use dedalus::plant_bug;
 use dedalus::program::NodeId;
 use search::system::SearchStop;
+use stepper::Inline;
 
 impl TableAccess<'_, '_> {
     /// Grows a persistent set from each node that must move, and returns the one with the fewest

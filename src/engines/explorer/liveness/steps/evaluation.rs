@@ -2,17 +2,17 @@
 //! identifiers of this search.
 
 use super::{FAILURE, LocalEffect, LocalStateInfo, StepAction, StepInfo, Steps};
-use crate::eval::store::FactId;
 use crate::liveness::counters::CounterSet;
 use crate::liveness::ids::{List, LocalRef, MessageId, NO_SNAPSHOT, SnapshotWord};
 use crate::liveness::messages::MessageSource;
-use crate::system::local::NOTHING_SENT;
-use crate::system::network::AddressedFact;
 use bytemuck::cast_slice;
 use dedalus::program::Fact;
 use search::system::SearchStop;
 use search::system::TransitionError;
 use semantics::budget::Bound;
+use stepper::eval::store::FactId;
+use stepper::system::local::NOTHING_SENT;
+use stepper::system::network::AddressedFact;
 
 impl Steps<'_> {
     /// Computes a step. If it fails, its only effect is to violate [`FAILURE`].

@@ -18,13 +18,13 @@ use super::candidates::{Candidates, Demand};
 use dedalus::program::guarantee::{Guarantee, Guarantees, causal_messages};
 use dedalus::program::{Fact, Fault, LocatedFact, NodeId, Program, RelationId};
 use dedalus::schedule::{Delivered, Schedule, ScheduledStep};
-use explorer::eval::fast_simulator;
 use itertools::Itertools;
 use questions::series::Counterexample;
 use semantics::budget::Budget;
 use semantics::replay::check_lasso_in;
 use semantics::simulate::{Simulation, Simulator};
 use std::collections::{BTreeMap, BTreeSet};
+use stepper::eval::fast_simulator;
 use verify::Goal;
 
 /// We replay all combinations of at most this many durable relations.

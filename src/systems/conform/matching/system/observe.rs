@@ -8,10 +8,10 @@ use super::{LocalResult, LogSystem, NodeState, State, Step, Successor};
 use crate::incremental::StoredFacts;
 use crate::maps::{ChangedEntry, MapId};
 use dedalus::program::{Fact, InitialFact, NodeId};
-use explorer::eval::store::FactId;
 use semantics::eval::EvalError;
 use semantics::log::LoggedFault;
 use semantics::snapshot::defined;
+use stepper::eval::store::FactId;
 
 /// Observable facts of a step, without and with its deliveries.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]

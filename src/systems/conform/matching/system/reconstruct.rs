@@ -9,10 +9,10 @@ use crate::matching::network::{Delivery, Fate, Inbox, MessageFault};
 use crate::matching::{MatchedRun, MatchedStep};
 use dedalus::program::{AffectedMessages, Fault, LocatedFact, NodeId};
 use dedalus::schedule::{Delivered, ScheduledStep};
-use explorer::eval::store::FactId;
 use semantics::budget::Bound;
 use semantics::log::LoggedFault;
 use std::collections::BTreeSet;
+use stepper::eval::store::FactId;
 
 /// How a path of the search ends.
 #[derive(Clone, Copy, PartialEq, Eq)]
