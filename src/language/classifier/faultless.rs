@@ -23,9 +23,6 @@ use dedalus::program::{
     Term, Value, VariableId,
 };
 
-/// Maximum number of passes. If the fixpoint is not reached by then, the result is unknown.
-const MAX_ROUNDS: usize = 64;
-
 /// The kinds of value that a column or an expression can have.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Content {
@@ -208,8 +205,12 @@ impl<'p> Columns<'p> {
         if suspects.is_empty() {
             return true;
         }
-        let has_fixpoint = (0..MAX_ROUNDS).any(|_| !self.apply_rules());
-        has_fixpoint && suspects.iter().all(|rule| self.cannot_err(rule))
+
+        let program = self.program;
+        let initial = if self.covers_all_instances { &program.premises.initial[..] } else { &[] };
+        let all_rules = program.rules_and_observers().chain(initial);
+        program.apply_until_fixpoint(all_rules, |rule| self.apply(rule));
+        suspects.iter().all(|rule| self.cannot_err(rule))
     }
 
     /// Returns for each relation whether only rules give it facts, all of which end in a set.
@@ -233,22 +234,18 @@ impl<'p> Columns<'p> {
         ends_in_set
     }
 
-    /// Adds what each rule can derive to the columns of its head. Returns whether any has changed.
-    fn apply_rules(&mut self) -> bool {
-        let program = self.program;
+    /// Adds what a rule can derive to the columns of its head. Returns whether any has changed.
+    fn apply(&mut self, rule: &Rule) -> bool {
+        let head = rule.head.relation;
         let mut has_changed = false;
-        let initial = if self.covers_all_instances { &program.premises.initial[..] } else { &[] };
-        for rule in program.rules_and_observers().chain(initial) {
-            let head = rule.head.relation;
-            // In an observer rule, the location comes before the columns.
-            let first_column = rule.head.terms.len() - program.relation(head).arity;
-            for (column, term) in rule.head.terms[first_column..].iter().enumerate() {
-                let old = self.contents[head][column];
-                let new = old.join(self.of_term(rule, term));
-                if new != old {
-                    self.contents[head][column] = new;
-                    has_changed = true;
-                }
+        // In an observer rule, the location comes before the columns.
+        let first_column = rule.head.terms.len() - self.program.relation(head).arity;
+        for (column, term) in rule.head.terms[first_column..].iter().enumerate() {
+            let old = self.contents[head][column];
+            let new = old.join(self.of_term(rule, term));
+            if new != old {
+                self.contents[head][column] = new;
+                has_changed = true;
             }
         }
         has_changed

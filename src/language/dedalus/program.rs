@@ -24,6 +24,7 @@ pub mod environment;
 mod fact;
 mod faults;
 pub mod feature;
+mod fixpoint;
 pub mod guarantee;
 pub mod integers;
 pub mod laws;

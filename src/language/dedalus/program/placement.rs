@@ -88,7 +88,7 @@ impl<'p> Placement<'p> {
             nodes_in_columns: vec![Vec::new(); count],
         };
         placement.add_facts();
-        placement.apply_rules();
+        program.apply_until_fixpoint(&program.rules, |rule| placement.apply(rule));
         Some(placement)
     }
 
@@ -113,23 +113,13 @@ impl<'p> Placement<'p> {
         }
     }
 
-    fn apply_rules(&mut self) {
-        let mut readers: Vec<Vec<&Rule>> = vec![Vec::new(); self.program.relations.len()];
-        for rule in &self.program.rules {
-            for atom in &rule.positive {
-                readers[atom.relation].push(rule);
-            }
-        }
-
-        let mut worklist: Vec<&Rule> = self.program.rules.iter().collect();
-        while let Some(rule) = worklist.pop() {
-            let derived = self.head_nodes(rule);
-            let known = &mut self.holds_at[rule.head.relation];
-            if !known.includes(derived) {
-                known.add(derived);
-                worklist.extend(&readers[rule.head.relation]);
-            }
-        }
+    /// Adds the nodes at which a rule may derive its head, and returns whether any is new.
+    fn apply(&mut self, rule: &Rule) -> bool {
+        let derived = self.head_nodes(rule);
+        let known = &mut self.holds_at[rule.head.relation];
+        let is_news = !known.includes(derived);
+        known.add(derived);
+        is_news
     }
 
     /// Returns the nodes at which a rule may fire.

@@ -174,31 +174,21 @@ impl<'p> PossibleFacts<'p> {
         self.obstacle(rule).is_none()
     }
 
-    /// Computes the least fixpoint, with a worklist of rules. `plain` adds the unknown facts.
+    /// Computes the least fixpoint. `plain` adds the unknown facts.
     fn new(program: &'p Program, plain: Option<&Plain>, firing: Firing) -> Self {
         let columns = vec![None; program.relations.len()];
         let mut possible = PossibleFacts { program, columns, arrivals: arrivals(program) };
         possible.add_given_facts(plain);
 
-        let rules = Vec::from_iter(program.all_rules());
-        let mut readers = vec![Vec::new(); program.relations.len()];
-        for (index, rule) in rules.iter().enumerate() {
-            rule.positive.iter().for_each(|atom| readers[atom.relation].push(index));
-        }
-
-        let mut worklist = BTreeSet::from_iter(0..rules.len());
-        while let Some(index) = worklist.pop_first() {
-            let rule = rules[index];
+        program.apply_until_fixpoint(program.all_rules(), |rule| {
             let variables = match possible.match_body(rule) {
                 Ok(variables) => variables,
                 // A rule that only keeps facts adds no values.
                 Err(_) if firing == Firing::Always && !rule.is_exact_persistence() => unbound(rule),
-                Err(_) => continue,
+                Err(_) => return false,
             };
-            if possible.add(rule.head.relation, possible.head_values(rule, &variables)) {
-                worklist.extend(&readers[rule.head.relation]);
-            }
-        }
+            possible.add(rule.head.relation, possible.head_values(rule, &variables))
+        });
         possible
     }
 

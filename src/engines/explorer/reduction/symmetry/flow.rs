@@ -36,7 +36,6 @@ use dedalus::source::Span;
 use dedalus::value::CompoundShape;
 use rustc_hash::FxHashMap;
 use std::any::Any;
-use std::collections::BTreeSet;
 
 /// Calls can nest, and so multiply. After this many for one rule, a function counts as asymmetric.
 const MAX_CALLS: usize = 64;
@@ -56,7 +55,12 @@ pub(super) fn asymmetric_uses(
     overlooked: Option<SymbolDifference>,
 ) -> Vec<Option<AsymmetricUse>> {
     let mut analysis = Dataflow::from_facts(program, classes, overlooked);
-    analysis.apply_rules_until_fixpoint(program);
+    program.apply_until_fixpoint(program.rules_and_observers(), |rule| {
+        let is_observer = program.observers.element_offset(rule).is_some();
+        let locations = if is_observer { Locations::FirstTerm } else { Locations::Implicit };
+        let row = analysis.derive_row(rule, locations);
+        analysis.join_row(rule.head.relation, row)
+    });
     analysis.check_lattice_columns(program);
     analysis.check_sorted_columns(program);
     analysis.first_uses
@@ -117,31 +121,6 @@ impl Dataflow {
             analysis.join_row(given.fact.relation, row);
         }
         analysis
-    }
-
-    fn apply_rules_until_fixpoint(&mut self, program: &Program) {
-        let local_rules = program.rules.iter().map(|rule| (rule, Locations::Implicit));
-        let observer_rules = program.observers.iter().map(|rule| (rule, Locations::FirstTerm));
-        let rules: Vec<(&Rule, Locations)> = local_rules.chain(observer_rules).collect();
-
-        let mut readers = vec![Vec::new(); program.relations.len()];
-        for (index, (rule, _)) in rules.iter().enumerate() {
-            for atom in &rule.positive {
-                readers[atom.relation].push(index);
-            }
-        }
-
-        let mut worklist: BTreeSet<usize> = (0..rules.len()).collect();
-        while !worklist.is_empty() {
-            for index in std::mem::take(&mut worklist) {
-                let (rule, locations) = rules[index];
-                let row = self.derive_row(rule, locations);
-                let has_grown = self.join_row(rule.head.relation, row);
-                if has_grown {
-                    worklist.extend(&readers[rule.head.relation]);
-                }
-            }
-        }
     }
 
     /// Notes the classes that a lattice relation tells apart when it merges its last column.
