@@ -25,9 +25,7 @@ use semantics::rounds::specification::{FaultSet, Specification};
 use semantics::rounds::{RoundError, RoundMessage, SynchronousRun, given_facts, located, run};
 use std::collections::BTreeSet;
 use witness::provenance::rules::failures;
-use witness::provenance::{
-    self, Firing, ProvenanceGraph, RankedMoment, RuleFailure, RuleLocations,
-};
+use witness::provenance::{self, Firing, ProvenanceGraph, RankedMoment, RuleFailure};
 
 /// A point in a run to which a claim refers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -422,11 +420,7 @@ impl Explainer<'_> {
             .rules
             .iter()
             .filter(|rule| rule.span == span && rule.head.relation == pattern.relation);
-        rules
-            .flat_map(|rule| {
-                failures(rule, RuleLocations::default(), pattern, &moment.facts, MAX_FAILURES)
-            })
-            .collect()
+        rules.flat_map(|rule| failures(rule, pattern, &moment.facts, MAX_FAILURES)).collect()
     }
 
     fn explain_failure(&self, span: Span, pattern: &FactPattern, when: RunPoint) -> Justification {

@@ -10,7 +10,7 @@ mod pattern;
 mod reasons;
 pub mod rules;
 
-pub use failures::{RuleFailure, RuleLocations};
+pub use failures::RuleFailure;
 pub use moment::RankedMoment;
 pub use pattern::FactPattern;
 pub use reasons::{ProvenanceGraph, ProvenanceNode};

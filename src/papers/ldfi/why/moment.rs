@@ -150,5 +150,5 @@ fn global_moment(
     facts: BTreeSet<Fact>,
     initial: BTreeSet<Fact>,
 ) -> RankedMoment<'_> {
-    RankedMoment::new(&rules.rules, &rules.strata, None, facts, initial)
+    RankedMoment::new(&rules.rules, &rules.strata, facts, initial)
 }

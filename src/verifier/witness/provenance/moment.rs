@@ -1,4 +1,4 @@
-//! The facts of one *moment*, such as a step of a node, and the order in which rules derive them.
+//! The facts of one *moment*, such as a round, and the order in which rules derive them.
 //!
 //! Each fact has a *rank*. It is 0 if the fact holds before any rule is applied. Otherwise, it is
 //! one more than the highest rank of the facts from which it is first derived. Strata are evaluated
@@ -9,7 +9,7 @@
 //! `q()`.
 
 use super::rules::{Firing, firings};
-use dedalus::program::{Fact, Rule, RuleKind, Value};
+use dedalus::program::{Fact, Rule, RuleKind};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A set of facts that hold at the same time, with the rules that apply to them.
@@ -18,25 +18,23 @@ pub struct RankedMoment<'g> {
     /// The rules that apply.
     pub rules: &'g [Rule],
     strata: &'g [usize],
-    location: Option<Value>,
     /// All facts that hold.
     pub facts: BTreeSet<Fact>,
     ranks: BTreeMap<Fact, usize>,
 }
 
 impl<'g> RankedMoment<'g> {
-    /// Creates a moment in which `facts` hold at `location`. `base_facts` contains those that hold
-    /// before any rule is applied. `strata` has the stratum of each relation. `location` is `None`
-    /// if atoms have their location as first argument.
+    /// Creates a moment in which `facts` hold, each with its location as first value. `base_facts`
+    /// contains those that hold before any rule is applied. `strata` has the stratum of each
+    /// relation.
     pub fn new(
         rules: &'g [Rule],
         strata: &'g [usize],
-        location: Option<Value>,
         facts: BTreeSet<Fact>,
         base_facts: BTreeSet<Fact>,
     ) -> Self {
         let ranks = base_facts.into_iter().map(|fact| (fact, 0)).collect();
-        let mut moment = RankedMoment { rules, strata, location, facts, ranks };
+        let mut moment = RankedMoment { rules, strata, facts, ranks };
         moment.assign_ranks();
         moment
     }
@@ -64,18 +62,13 @@ impl<'g> RankedMoment<'g> {
         let has_lower_rank =
             |premise: &&Fact| self.rank_of(premise).is_some_and(|rank| rank < limit);
         let premises: BTreeSet<Fact> = self.facts.iter().filter(has_lower_rank).cloned().collect();
-        self.first_derivation(fact, self.rules_of_kind(RuleKind::Deductive), &premises)
+        self.first_derivation(fact, self.deductive_rules(), &premises)
     }
 
     /// Returns the first inductive or async rule that derives a fact, with its derivation. In
     /// synchronous rounds, a sent fact has its sender as additional first column.
     pub fn temporal_derivation(&self, fact: &Fact) -> Option<(&'g Rule, Firing)> {
-        let rules = self.rules.iter().filter(|rule| rule.kind != RuleKind::Deductive);
-        self.first_derivation(fact, rules, &self.facts)
-    }
-
-    fn rules_of_kind(&self, kind: RuleKind) -> impl Iterator<Item = &'g Rule> + use<'g> {
-        self.rules.iter().filter(move |rule| rule.kind == kind)
+        self.first_derivation(fact, self.temporal_rules(), &self.facts)
     }
 
     /// Returns the first of `rules` that derives a fact if positive atoms may only match
@@ -87,7 +80,7 @@ impl<'g> RankedMoment<'g> {
         premises: &BTreeSet<Fact>,
     ) -> Option<(&'g Rule, Firing)> {
         for rule in rules.filter(|rule| rule.head.relation == fact.relation) {
-            for firing in firings(rule, self.location, premises, &self.facts) {
+            for firing in firings(rule, None, premises, &self.facts) {
                 if firing.head == *fact {
                     return Some((rule, firing));
                 }
@@ -115,11 +108,11 @@ impl<'g> RankedMoment<'g> {
     fn immediate_consequences(&self, stratum: usize) -> BTreeMap<Fact, usize> {
         let ranked: BTreeSet<Fact> = self.ranks.keys().cloned().collect();
         let mut new_ranks = BTreeMap::new();
-        for rule in self.rules_of_kind(RuleKind::Deductive) {
+        for rule in self.deductive_rules() {
             if self.strata[rule.head.relation] != stratum {
                 continue;
             }
-            for firing in firings(rule, self.location, &ranked, &self.facts) {
+            for firing in firings(rule, None, &ranked, &self.facts) {
                 if self.facts.contains(&firing.head) && !ranked.contains(&firing.head) {
                     let premise_ranks = firing.holding.iter().filter_map(|fact| self.rank_of(fact));
                     let rank = premise_ranks.max().unwrap_or(0) + 1;

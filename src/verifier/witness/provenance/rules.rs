@@ -8,8 +8,8 @@
 
 use super::FactPattern;
 pub use super::failures::failures;
-use dedalus::program::binding::VariableUses;
-use dedalus::program::{Atom, Expr, Fact, NegatedAtom, NegatedTerm, Rule, Term, Value, VariableId};
+use dedalus::program::binding::{VariableUses, value_of};
+use dedalus::program::{Atom, Expr, Fact, NegatedAtom, NegatedTerm, Rule, Term, Value};
 pub use semantics::eval::naive::Addressee;
 use semantics::eval::naive::{
     Binding, GroupMembers, add_member, group_key, is_forbidden, match_atom, matches_term,
@@ -131,7 +131,7 @@ fn match_body(
 }
 
 /// Binds the location of the body. Returns `None` if the rule is written for another location.
-pub(super) fn initial_binding(rule: &Rule, location: Option<Value>) -> Option<Binding> {
+fn initial_binding(rule: &Rule, location: Option<Value>) -> Option<Binding> {
     let mut binding = vec![None; rule.variables.len()];
     let (Some(term), Some(location)) = (rule.location, location) else { return Some(binding) };
     if matches_term(term, location, &mut binding) { Some(binding) } else { None }
@@ -183,7 +183,7 @@ pub(super) fn join_positive_atoms(
 }
 
 /// Returns the pattern of facts that a positive atom accepts under a partial binding.
-fn required_pattern(atom: &Atom, binding: &Binding) -> FactPattern {
+pub(crate) fn required_pattern(atom: &Atom, binding: &Binding) -> FactPattern {
     let fixed_value = |term: &Term| match term {
         Term::Constant(value) => Some(*value),
         Term::Variable(variable) => binding[*variable],
@@ -205,28 +205,34 @@ fn required_pattern(atom: &Atom, binding: &Binding) -> FactPattern {
 /// Returns the pattern of facts that a negated atom forbids, or `None` after a runtime error.
 /// Existential variables match any value.
 pub(crate) fn forbidden_pattern(atom: &NegatedAtom, binding: &Binding) -> Option<FactPattern> {
-    let mut values = Vec::new();
-    for term in &atom.terms {
-        values.push(match term {
-            NegatedTerm::Expr(expr) => Some(evaluate(expr, binding)?),
-            NegatedTerm::Existential(_) => None,
-        });
-    }
+    let pattern = negated_pattern(atom, binding);
+    let mut columns = atom.terms.iter().zip(&pattern.values);
+    let has_failed = columns.any(|column| matches!(column, (NegatedTerm::Expr(_), None)));
+    if has_failed { None } else { Some(pattern) }
+}
+
+/// Returns a negated atom under a partial binding. An expression without a value matches any.
+pub(crate) fn negated_pattern(atom: &NegatedAtom, binding: &Binding) -> FactPattern {
+    let fixed_value = |term: &NegatedTerm| match term {
+        NegatedTerm::Expr(expr) => evaluate(expr, binding),
+        NegatedTerm::Existential(_) => None,
+    };
+    let values = Vec::from_iter(atom.terms.iter().map(fixed_value));
 
     let free_variable = |column: usize| match atom.terms[column] {
         NegatedTerm::Existential(variable) => Some(variable),
         NegatedTerm::Expr(_) => None,
     };
-    Some(FactPattern {
+    FactPattern {
         relation: atom.relation,
         equal: equal_columns(values.len(), &free_variable),
         values,
-    })
+    }
 }
 
 /// Pairs the first column of each free variable with each of its later columns. For
 /// `p(X, Y, X, X)`, the result is `[(0, 2), (0, 3)]`.
-pub(crate) fn equal_columns(
+fn equal_columns(
     arity: usize,
     free_variable: &dyn Fn(usize) -> Option<u32>,
 ) -> Vec<(usize, usize)> {
@@ -240,12 +246,10 @@ pub(crate) fn equal_columns(
     pairs
 }
 
-/// Returns the value of an expression, or `None` after a runtime error.
-pub(super) fn evaluate(expr: &Expr, binding: &Binding) -> Option<Value> {
-    scalar::evaluate(expr, &|variable| value_of(variable, binding)).ok()
-}
-
-/// Returns the value of a variable, or 0 as a placeholder if it is unbound.
-pub(super) fn value_of(variable: VariableId, binding: &Binding) -> Value {
-    binding[variable].unwrap_or(Value::Int(0))
+/// Returns the value of an expression, or `None` if a variable is unbound or the evaluation fails.
+pub(crate) fn evaluate(expr: &Expr, binding: &Binding) -> Option<Value> {
+    if expr.variables().any(|variable| binding[variable].is_none()) {
+        return None;
+    }
+    scalar::evaluate(expr, &|variable| value_of(binding, variable)).ok()
 }

@@ -1,8 +1,9 @@
 //! A single rule as the user wrote it, with an explicit location in every atom.
 
 use super::Literal;
-use super::literal::{evaluate, expression};
+use super::literal::expression;
 use crate::provenance::FactPattern;
+use crate::provenance::rules::evaluate;
 use crate::trace::facts::{Located, Relations};
 use crate::trace::preference::move_to_front;
 use dedalus::program::{

@@ -2,22 +2,20 @@
 //! of them fails.
 
 use crate::provenance::FactPattern;
-use crate::provenance::rules::{equal_columns, forbidden_pattern};
+use crate::provenance::rules::{forbidden_pattern, negated_pattern, required_pattern};
 use crate::trace::facts::{Facts, Relations, has_match};
+use dedalus::program::binding::apply_condition;
 use dedalus::program::{
-    Atom, Condition, Expr, NegatedAtom, NegatedTerm, RelationId, Rule, Term, Value, VariableId,
+    Atom, Condition, Expr, NegatedAtom, NegatedTerm, RelationId, Rule, Term, VariableId,
 };
 use dedalus::source::Span;
-use semantics::eval::naive::{Binding, match_atom, of_relation, satisfying};
-use semantics::eval::scalar;
+use semantics::eval::naive::{Binding, match_atom, of_relation};
 
 pub(crate) enum Literal {
     Positive(Atom),
     Negative(NegatedAtom),
-    /// A comparison, an assignment or a membership test. The reference evaluator checks all
-    /// conditions of a rule at once, so this is a copy of the rule with only this condition, and
-    /// with its span.
-    Test(Box<Rule>),
+    /// A comparison, an assignment or a membership test, with the position that the user knows.
+    Test(Condition, Span),
 }
 
 impl Literal {
@@ -28,11 +26,7 @@ impl Literal {
         // user knows it as part of the atom.
         let mut atom_spans = rule.positive.iter().map(|atom| atom.span);
         let enclosing = atom_spans.find(|atom| atom.start <= span.start && span.end <= atom.end);
-        Literal::Test(Box::new(Rule {
-            conditions: vec![condition.clone()],
-            span: enclosing.unwrap_or(span),
-            ..rule.clone()
-        }))
+        Literal::Test(condition.clone(), enclosing.unwrap_or(span))
     }
 
     /// Returns the relation of an atom, or `None` for a test.
@@ -40,12 +34,12 @@ impl Literal {
         match self {
             Literal::Positive(atom) => Some(atom.relation),
             Literal::Negative(atom) => Some(atom.relation),
-            Literal::Test(_) => None,
+            Literal::Test(..) => None,
         }
     }
 
     pub(crate) fn is_test(&self) -> bool {
-        matches!(self, Literal::Test(_))
+        matches!(self, Literal::Test(..))
     }
 
     /// Whether it is a test that binds variables, such as `Y = X + 1`.
@@ -60,8 +54,7 @@ impl Literal {
 
     /// Whether it is a test such as `X in S`.
     pub(crate) fn is_membership(&self) -> bool {
-        let Literal::Test(rule) = self else { return false };
-        matches!(rule.conditions[0], Condition::Member { .. })
+        matches!(self, Literal::Test(Condition::Member { .. }, _))
     }
 
     pub(crate) fn is_positive(&self) -> bool {
@@ -75,10 +68,9 @@ impl Literal {
 
     pub(crate) fn span(&self) -> Span {
         match self {
-            Literal::Positive(Atom { span, .. }) | Literal::Negative(NegatedAtom { span, .. }) => {
-                *span
-            }
-            Literal::Test(rule) => rule.span,
+            Literal::Positive(Atom { span, .. })
+            | Literal::Negative(NegatedAtom { span, .. })
+            | Literal::Test(_, span) => *span,
         }
     }
 
@@ -91,7 +83,7 @@ impl Literal {
         match self {
             Literal::Positive(atom) => atom.terms.iter().copied().map(expression).collect(),
             Literal::Negative(atom) => atom.terms.iter().map(negated).collect(),
-            Literal::Test(rule) => match &rule.conditions[0] {
+            Literal::Test(condition, _) => match condition {
                 Condition::Compare { left, right, .. } => {
                     vec![Some(left.clone()), Some(right.clone())]
                 }
@@ -134,7 +126,7 @@ impl Literal {
                 self.operands().iter().flatten().flat_map(Expr::variables).collect()
             }
             Literal::Negative(_) => Vec::new(),
-            Literal::Test(rule) => match &rule.conditions[0] {
+            Literal::Test(condition, _) => match condition {
                 Condition::Compare { .. } => Vec::new(),
                 Condition::Bind { variable, .. } => vec![*variable],
                 Condition::Member { pattern, .. } => pattern.binds(),
@@ -145,29 +137,10 @@ impl Literal {
     /// Substitutes a binding into an atom, leaving wildcards for unbound variables. Returns `None`
     /// for a test.
     pub(crate) fn pattern(&self, binding: &Binding) -> Option<FactPattern> {
-        let values: Vec<_> =
-            self.operands().into_iter().map(|expr| evaluate(&expr?, binding)).collect();
-        let unbound_variable = |column: usize| match values[column] {
-            Some(_) => None,
-            None => self.variable_in_column(column),
-        };
-        let equal = equal_columns(values.len(), &unbound_variable);
-        Some(FactPattern { relation: self.relation()?, values, equal })
-    }
-
-    /// Identifies the variable that ranges over a column of an atom. The result can only be
-    /// compared with other columns of this atom, because a negated atom numbers its own variables.
-    fn variable_in_column(&self, column: usize) -> Option<u32> {
         match self {
-            Literal::Positive(atom) => match atom.terms[column] {
-                Term::Variable(variable) => Some(variable.0),
-                _ => None,
-            },
-            Literal::Negative(atom) => match atom.terms[column] {
-                NegatedTerm::Existential(local_number) => Some(local_number),
-                NegatedTerm::Expr(_) => None,
-            },
-            Literal::Test(_) => None,
+            Literal::Positive(atom) => Some(required_pattern(atom, binding)),
+            Literal::Negative(atom) => Some(negated_pattern(atom, binding)),
+            Literal::Test(..) => None,
         }
     }
 
@@ -194,12 +167,12 @@ impl Literal {
                 Some(forbidden) if !has_match(facts, &forbidden) => vec![binding.clone()],
                 _ => Vec::new(),
             },
-            Literal::Test(rule) => {
+            Literal::Test(condition, _) => {
                 // The head may have fixed a variable that this condition binds.
                 let agrees = |new: &Binding| {
                     binding.iter().zip(new).all(|(old, new)| old.is_none() || old == new)
                 };
-                let mut extended = satisfying(rule, vec![binding.clone()], &mut |_| {});
+                let mut extended = apply_condition(condition, vec![binding.clone()], &mut |_| {});
                 charge(extended.len());
                 extended.retain(agrees);
                 extended
@@ -215,12 +188,4 @@ pub(super) fn expression(term: Term) -> Option<Expr> {
         Term::Variable(variable) => Some(Expr::Variable(variable)),
         Term::Anonymous => None,
     }
-}
-
-/// Returns the value of an expression, or `None` if a variable is unbound or the evaluation fails.
-pub(super) fn evaluate(expr: &Expr, binding: &Binding) -> Option<Value> {
-    if expr.variables().any(|variable| binding[variable].is_none()) {
-        return None;
-    }
-    scalar::evaluate(expr, &|variable| binding[variable].expect("all variables are bound")).ok()
 }
