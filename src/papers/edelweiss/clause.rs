@@ -5,6 +5,8 @@
 //! columns in both spellings, `p(#L, X)` and `p(L, X)`.
 
 use dedalus::program::{RuleKind, Spelling};
+use model::tree::visit::Visit;
+use questions::rewrite::names::fresh_name;
 use syntax::ast::{self, Argument, Comparator, Expr, ExprKind, LiteralKind, TermKind, Time};
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -92,16 +94,9 @@ impl Column {
 }
 
 fn variables(expr: &Expr) -> Vec<String> {
-    match &expr.kind {
-        ExprKind::Term(TermKind::Variable(name)) => vec![name.clone()],
-        ExprKind::Term(_) => Vec::new(),
-        ExprKind::Negate(operand) => variables(operand),
-        ExprKind::Binary(_, left, right) => [variables(left), variables(right)].concat(),
-        ExprKind::Apply(_, parts) => parts.iter().flat_map(variables).collect(),
-        ExprKind::Comprehension(_) => {
-            unreachable!("internal error: a comprehension is not written out")
-        }
-    }
+    let mut names = Vec::new();
+    expr.read(&mut |part| names.extend(part.variable().map(str::to_string)));
+    names
 }
 
 /// An atom.
@@ -183,7 +178,7 @@ impl TextAtom {
         let names: BTreeSet<String> = names.iter().chain(self.all_variables()).cloned().collect();
         let columns = self.columns.iter().enumerate().map(|(index, column)| match column {
             Column::Any | Column::Computed { .. } => {
-                Column::Variable(fresh_variable(&format!("X{}", index + 1), &names))
+                Column::Variable(fresh_name(&format!("X{}", index + 1), &names))
             }
             _ => column.clone(),
         });
@@ -411,7 +406,7 @@ impl TextClause {
     pub fn text(&self, spelling: Spelling) -> String {
         let here = &self
             .named_location()
-            .unwrap_or_else(|| Column::Variable(fresh_variable("L", &self.all_variables())));
+            .unwrap_or_else(|| Column::Variable(fresh_name("L", &self.all_variables())));
         let suffix = match self.kind {
             RuleKind::Deductive => "",
             RuleKind::Inductive => "@next",
@@ -421,13 +416,4 @@ impl TextClause {
             self.body.iter().map(|literal| literal.text(here, spelling)).collect();
         format!("{}{suffix} :- {};", self.head.text(here, spelling), body.join(", "))
     }
-}
-
-/// Returns `preferred`, followed by underscores if `names` contains it.
-pub(crate) fn fresh_variable(preferred: &str, names: &BTreeSet<String>) -> String {
-    let mut name = preferred.to_string();
-    while names.contains(&name) {
-        name.push('_');
-    }
-    name
 }

@@ -21,11 +21,12 @@
 //! such *lookup* has a relation of its own for the answers, because a shared relation can close a
 //! cycle through negation.
 
-use crate::clause::{Column, TextAtom, TextClause, TextFilter, TextLiteral, fresh_variable};
+use crate::clause::{Column, TextAtom, TextClause, TextFilter, TextLiteral};
 use crate::items::{NewRule, commented, replace_item};
 use crate::relations::RelationTable;
 use dedalus::program::RuleKind;
 use questions::rewrite::names::UsedNames;
+use questions::rewrite::names::fresh_name;
 use std::collections::BTreeSet;
 use syntax::ast::{Item, ItemKind};
 
@@ -178,7 +179,7 @@ impl Compressor<'_> {
         let Some((identifier, group)) = lookup.columns.split_last() else { return Vec::new() };
         let variables =
             bindings.iter().chain([lookup]).flat_map(TextAtom::all_variables).cloned().collect();
-        let watermark = fresh_variable("N", &variables);
+        let watermark = fresh_name("N", &variables);
         let holds = |suffix: &str, last: &Column| {
             TextLiteral::Positive(
                 self.atom(suffix, group, last).with_location(lookup.location.clone()),

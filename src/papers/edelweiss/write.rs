@@ -7,7 +7,7 @@
 //! persistence rule. A *use* is a condition under which an entry must stay. A log *refuses* entries
 //! if it remembers the keys that it has had, and ignores later copies.
 
-use crate::clause::{Column, TextAtom, TextClause, TextLiteral, fresh_variable};
+use crate::clause::{Column, TextAtom, TextClause, TextLiteral};
 use crate::items::{NewRule, commented, replace_item};
 use crate::receipts::Acknowledged;
 use crate::relations::RelationTable;
@@ -17,6 +17,7 @@ use dedalus::plant_bug;
 use dedalus::program::RuleKind;
 use itertools::Itertools;
 use questions::rewrite::names::UsedNames;
+use questions::rewrite::names::fresh_name;
 use std::collections::{BTreeMap, BTreeSet};
 use syntax::ast::{Comment, Declaration, Item, ItemKind, Spacing};
 
@@ -276,7 +277,7 @@ impl<'a> LogRewriter<'a> {
             _ => false,
         };
         if rule.body.iter().any(can_bind) {
-            Column::Variable(fresh_variable("S", &rule.all_variables()))
+            Column::Variable(fresh_name("S", &rule.all_variables()))
         } else {
             Column::Constant("self".to_string())
         }
@@ -309,8 +310,8 @@ impl<'a> LogRewriter<'a> {
 
         // m_ack(#S, R, X)@async :- m_from(#R, S, X);
         let variables = message.variables().cloned().collect();
-        let sender = Column::Variable(fresh_variable("S", &variables));
-        let receiver = Column::Variable(fresh_variable("R", &variables));
+        let sender = Column::Variable(fresh_name("S", &variables));
+        let receiver = Column::Variable(fresh_name("R", &variables));
         let from =
             self.wrap(Auxiliary::From, &sender, &message).with_location(Some(receiver.clone()));
         let ack = self.wrap(Auxiliary::Ack, &receiver, &message).with_location(Some(sender));

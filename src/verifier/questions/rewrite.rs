@@ -52,17 +52,26 @@ pub fn parse_added(text: &str) -> Vec<Item> {
 }
 
 /// Like [`Vec::retain_mut`], but the comments above a removed item move to the next one.
-pub fn retain_items(items: &mut Vec<Item>, mut is_kept: impl FnMut(&mut Item) -> bool) {
+pub fn retain_items(items: &mut Vec<Item>, is_kept: impl FnMut(&mut Item) -> bool) {
+    retain_with_comments(items, |item| item, is_kept);
+}
+
+/// Like [`retain_items`], for anything that has the `syntax` of an item.
+fn retain_with_comments<T>(
+    items: &mut Vec<T>,
+    syntax: fn(&mut T) -> &mut Item,
+    mut is_kept: impl FnMut(&mut T) -> bool,
+) {
     let mut comments = Vec::new();
     let mut follows_empty_line = false;
     items.retain_mut(|item| {
-        comments.append(&mut item.leading);
-        follows_empty_line |= item.follows_empty_line;
+        comments.append(&mut syntax(item).leading);
+        follows_empty_line |= syntax(item).follows_empty_line;
         if !is_kept(item) {
             return false;
         }
-        item.leading = std::mem::take(&mut comments);
-        item.follows_empty_line = std::mem::take(&mut follows_empty_line);
+        syntax(item).leading = std::mem::take(&mut comments);
+        syntax(item).follows_empty_line = std::mem::take(&mut follows_empty_line);
         true
     });
 }

@@ -2,7 +2,7 @@
 
 use super::locations::{locate_heads, spell_out_self};
 use super::names::is_node_fact;
-use super::{NOWHERE, relations, retain_items};
+use super::{NOWHERE, relations, retain_items, retain_with_comments};
 use dedalus::program::{HelperKind, Program, RuleId};
 use itertools::Itertools;
 use model::{Model, PlainItem, Promises};
@@ -207,20 +207,9 @@ fn define_each_constant_once(model: &Model, items: &mut Vec<PlainItem>) {
 }
 
 /// Removes some items. The comments above them move to the next one.
-fn without(items: Vec<PlainItem>, is_left_out: impl Fn(&PlainItem) -> bool) -> Vec<PlainItem> {
-    let mut kept = Vec::new();
-    let mut comments = Vec::new();
-    let mut follows_empty_line = false;
-    for mut item in items {
-        comments.append(&mut item.syntax.leading);
-        follows_empty_line |= item.syntax.follows_empty_line;
-        if !is_left_out(&item) {
-            item.syntax.leading = std::mem::take(&mut comments);
-            item.syntax.follows_empty_line = std::mem::take(&mut follows_empty_line);
-            kept.push(item);
-        }
-    }
-    kept
+fn without(mut items: Vec<PlainItem>, is_left_out: impl Fn(&PlainItem) -> bool) -> Vec<PlainItem> {
+    retain_with_comments(&mut items, |item| &mut item.syntax, |item| !is_left_out(item));
+    items
 }
 
 /// Puts declarations before the items, but below the comment at the top of the file.

@@ -1,5 +1,6 @@
 //! Names the locations that a rule leaves implicit, where a rewrite could change their meaning.
 
+use super::names::fresh_name;
 use super::variables;
 use dedalus::program::{Program, Relation};
 use syntax::ast::{Item, ItemKind, Literal, Rule, Term, TermKind, Time};
@@ -76,12 +77,7 @@ fn locate_head(rule: &mut Rule, fresh: TermKind) {
 }
 
 fn fresh_variable(item: &Item, wanted: &str) -> TermKind {
-    let taken = variables(item);
-    let mut name = wanted.to_string();
-    while taken.contains(&name) {
-        name.push('_');
-    }
-    TermKind::Variable(name)
+    TermKind::Variable(fresh_name(wanted, &variables(item)))
 }
 
 /// Returns a relation that describes one node in a program and the whole network in its rewrite, or

@@ -36,12 +36,17 @@ impl UsedNames {
     /// Returns `name`, followed by underscores if the program uses this name. The same `name`
     /// always gives the same result.
     pub fn fresh(&self, name: &str) -> String {
-        let mut fresh = name.to_string();
-        while self.used.contains(&fresh) {
-            fresh.push('_');
-        }
-        fresh
+        fresh_name(name, &self.used)
     }
+}
+
+/// Returns `wanted`, followed by as many underscores as it takes to differ from the `taken` names.
+pub fn fresh_name(wanted: &str, taken: &BTreeSet<String>) -> String {
+    let mut name = wanted.to_string();
+    while taken.contains(&name) {
+        name.push('_');
+    }
+    name
 }
 
 /// Returns whether a fact declares a node of the network: `node(n)` in a program that marks

@@ -75,7 +75,7 @@ impl<'p> RuleEditor<'p> {
     pub(super) fn add_guards(&self, rule: &mut Rule, guards: &[SealGuard]) {
         let location_column = match self.program.spelling {
             Spelling::Hash => None,
-            Spelling::FirstColumn => Some(term_expr(self.ensure_named_location(rule))),
+            Spelling::FirstColumn => Some(self.ensure_named_location(rule).expr(NOWHERE)),
         };
         for guard in guards {
             let columns = location_column.iter().chain(&guard.columns);
@@ -93,7 +93,7 @@ impl<'p> RuleEditor<'p> {
         let mut addressee = self.addressee(id, &rule.head, &here);
         // Bind a computed addressee to a variable, which the head and `everyone` then share.
         if !matches!(addressee.kind, ExprKind::Term(_)) {
-            let variable = term_expr(self.fresh_variable("There"));
+            let variable = self.fresh_variable("There").expr(NOWHERE);
             let binding = LiteralKind::Comparison(variable.clone(), Comparator::Eq, addressee);
             rule.body.push(literal(binding));
             addressee = variable;
@@ -124,12 +124,12 @@ impl<'p> RuleEditor<'p> {
     /// Returns where an async rule sends its head. For a broadcast, this is a fresh variable.
     fn addressee(&self, id: RuleId, head: &Atom, here: &TermKind) -> Expr {
         if let Destination::Everywhere = self.program.rules[id].head.destination {
-            return term_expr(self.fresh_variable("There"));
+            return self.fresh_variable("There").expr(NOWHERE);
         }
         match self.program.spelling {
             Spelling::Hash => match &head.location {
-                Some(term) => Expr { kind: ExprKind::Term(term.kind.clone()), span: term.span },
-                None => term_expr(here.clone()),
+                Some(term) => term.kind.clone().expr(term.span),
+                None => here.clone().expr(NOWHERE),
             },
             Spelling::FirstColumn => match head.arguments.first() {
                 Some(Argument::Expr(addressee)) => addressee.clone(),
@@ -151,7 +151,7 @@ impl<'p> RuleEditor<'p> {
                 atom(relation, Some(Term { kind: here.clone(), span: NOWHERE }), columns)
             }
             Spelling::FirstColumn => {
-                columns.insert(0, Argument::Expr(term_expr(here.clone())));
+                columns.insert(0, here.clone().argument(NOWHERE));
                 atom(relation, None, columns)
             }
         }
@@ -186,7 +186,7 @@ impl<'p> RuleEditor<'p> {
             }
         }
         // The body has no such atom, so add one that holds at every node.
-        rule.body.insert(0, self.everyone_literal(&here, term_expr(TermKind::Anonymous)));
+        rule.body.insert(0, self.everyone_literal(&here, TermKind::Anonymous.expr(NOWHERE)));
         here
     }
 
@@ -202,11 +202,6 @@ impl<'p> RuleEditor<'p> {
             },
         }
     }
-}
-
-/// Returns a generated expression that consists of one term.
-pub(super) fn term_expr(term: TermKind) -> Expr {
-    Expr { kind: ExprKind::Term(term), span: NOWHERE }
 }
 
 fn atom(relation: &str, location: Option<Term>, arguments: Vec<Argument>) -> Atom {

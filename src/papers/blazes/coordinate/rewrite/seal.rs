@@ -48,7 +48,7 @@
 
 use crate::coordinate::rewrite::channels::{Awaits, ChannelGraph, given_as_events};
 use crate::coordinate::rewrite::context::RewriteContext;
-use crate::coordinate::rewrite::editor::{RuleEditor, SealGuard, term_expr};
+use crate::coordinate::rewrite::editor::{RuleEditor, SealGuard};
 use crate::coordinate::rewrite::once::OnceRules;
 use crate::coordinate::rewrite::plan::{SealMethod, Sealing};
 use crate::coordinate::rewrite::writer::{CoordinationWriter, column_variables};
@@ -59,7 +59,7 @@ use dedalus::program::{
     VariableId,
 };
 use itertools::Itertools;
-use questions::rewrite::retain_items;
+use questions::rewrite::{NOWHERE, retain_items};
 use std::collections::{BTreeMap, BTreeSet};
 use syntax::ast::{self, Declaration, Item, ItemKind, TermKind};
 
@@ -369,7 +369,7 @@ pub fn named_sender(program: &Program, channels: &ChannelGraph, point: usize) ->
             senders.push(source_term(program, rule, sender)?);
         }
     }
-    senders.into_iter().all_equal_value().ok().map(term_expr)
+    senders.into_iter().all_equal_value().ok().map(|sender| sender.expr(NOWHERE))
 }
 
 /// Returns the column that names the sender, if all facts of `relation` are messages of one channel
