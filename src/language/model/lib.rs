@@ -64,6 +64,7 @@ use dedalus::program::role_size::FrozenSize;
 use dedalus::program::{Program, RelationId, Spelling};
 use dedalus::source::{FileId, SourceMap};
 use lower::Context;
+use lower::role_sizes::VariedSizes;
 use plain::Plain;
 use resolve::Resolved;
 use rustc_hash::FxHashMap;
@@ -140,8 +141,9 @@ impl Model {
         let Resolved { tree: written, mut instance, definitions, syntax, doubts_spelling } =
             resolve::resolve(loaded, options, &mut omissions, &mut diagnostics);
         let files = Files::of(loaded);
+        let sizes = VariedSizes::default();
         let context =
-            Context { options, definitions: &definitions, files: &files, syntax: &syntax };
+            Context { options, definitions: &definitions, files: &files, syntax: &syntax, sizes };
 
         let mut errors = Vec::new();
         let flat = expand::expand(&written, &definitions, &mut errors);
@@ -273,6 +275,7 @@ impl Model {
             definitions: &self.definitions,
             files: &self.files,
             syntax: &self.syntax,
+            sizes: VariedSizes::default(),
         }
     }
 }

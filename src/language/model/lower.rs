@@ -15,7 +15,8 @@
 //! 7. `hints` reads the lemmas that only the prover uses, and `moments` adds the hidden relations
 //!    through which observer rules read one node at one moment.
 //!
-//! Constants have their values by now. [`role_sizes`] undoes that for the sizes of roles.
+//! Constants have their values by now. But for proofs, the size of a role becomes a variable, so
+//! **a stage that tells variables from constants must know [`role_sizes`]**.
 
 pub(crate) mod addresses;
 mod body;
@@ -55,6 +56,7 @@ use constants::Constants;
 use dedalus::diagnostic::{Diagnostic, any_fatal, codes};
 use dedalus::program::integers::IntegerColumns;
 use dedalus::program::{Premises, Program, RelationId};
+use role_sizes::VariedSizes;
 use rules::RulesByRole;
 use syntax::ast::{self, TermKind};
 use user_types::UserTypes;
@@ -67,6 +69,7 @@ pub(crate) struct Context<'a> {
     pub files: &'a Files,
     /// The syntax of the written items, for lints.
     pub syntax: &'a [ast::Item],
+    pub sizes: VariedSizes<'a>,
 }
 
 /// Returns the program as far as it could be lowered. `diagnostics` has the problems of earlier
@@ -113,7 +116,7 @@ pub(crate) fn lower(
     }
     if !options.synchronous && !any_fatal(diagnostics) {
         diagnostics.extend(premises::lemma_beside_timely(&program));
-        hints::read(&mut program, plain, diagnostics);
+        hints::read(&mut program, plain, context.sizes, diagnostics);
         lints::restarts::check(&program, diagnostics);
         moments::align(&mut program, diagnostics);
     }
@@ -149,9 +152,11 @@ fn lower_rules<'f>(
     let Context { options, definitions, files, .. } = context;
     let mut types = UserTypes::collect(plain, constants, diagnostics);
     let lattices = types.column_lattices(plain, constants, diagnostics);
+    let sizes = context.sizes;
     let rule_context =
-        RuleContext { constants, functions: &types.functions, spelling: plain.spelling };
-    types.define(&rule_context, diagnostics);
+        RuleContext { constants, functions: &types.functions, spelling: plain.spelling, sizes };
+    // A function cannot read a view.
+    types.define(&RuleContext { sizes: VariedSizes::default(), ..rule_context }, diagnostics);
 
     let mut rules = RulesByRole::resolve(plain, &rule_context, diagnostics);
     let removed = switched_off::remove_writers(plain, &mut rules, context);

@@ -240,6 +240,7 @@ impl RuleMaker<'_, '_> {
             conditions,
             negative,
             variables: (0..self.variables).map(|i| format!("V{i}")).collect(),
+            sizes: Vec::new(),
             can_err,
             span: span(),
         }

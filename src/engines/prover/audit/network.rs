@@ -135,6 +135,7 @@ fn sending_rule(program: &Program, relation: RelationId, first_value: usize, eve
         conditions: Vec::new(),
         negative: Vec::new(),
         variables: Vec::new(),
+        sizes: Vec::new(),
         can_err: false,
         span,
     }

@@ -137,24 +137,14 @@ impl Cube {
         columns.chain(parts).filter_map(|operand| operand.variable())
     }
 
-    /// Iterates over the operands of the outermost scope, in the order of the fields.
-    pub fn operands_mut(&mut self) -> impl Iterator<Item = &mut Operand> {
-        self.operands_and_nested().0
-    }
-
-    fn operands_and_nested(&mut self) -> (impl Iterator<Item = &mut Operand>, &mut [Cube]) {
+    /// Returns all occurrences of variables, in the order of the fields.
+    pub fn variables_mut(&mut self) -> Vec<&mut usize> {
         let present = self.present.iter_mut().flat_map(|(_, row)| row);
         let parts = self.patterns.iter_mut().flat_map(|(_, row)| row);
         let absent = self.absent.iter_mut().flat_map(|(_, row)| row);
         let sides = self.tests.iter_mut().flat_map(|(_, left, right)| [left, right]);
-        (present.chain(parts).chain(absent).chain(sides), &mut self.unless)
-    }
-
-    /// Returns all occurrences of variables, in the order of the fields.
-    pub fn variables_mut(&mut self) -> Vec<&mut usize> {
-        let (operands, nested) = self.operands_and_nested();
-        let own = operands.filter_map(Operand::variable_mut);
-        own.chain(nested.iter_mut().flat_map(Cube::variables_mut)).collect()
+        let own = present.chain(parts).chain(absent).chain(sides).filter_map(Operand::variable_mut);
+        own.chain(self.unless.iter_mut().flat_map(Cube::variables_mut)).collect()
     }
 
     /// Like [`Self::variables_mut`], for reading them.

@@ -43,6 +43,7 @@ impl IntegerColumns {
             for (column, term) in self.columns(atom.relation, &atom.terms) {
                 if let Term::Variable(variable) = term
                     && is_operand[*variable]
+                    && !rule.is_size(*variable)
                 {
                     self.0[atom.relation][column] = true;
                 }
@@ -71,6 +72,7 @@ impl IntegerColumns {
             for (column, term) in self.columns(atom.relation, &atom.terms) {
                 if let Term::Variable(variable) = term
                     && self.0[atom.relation][column]
+                    && !rule.is_size(*variable)
                 {
                     is_integer[*variable] = true;
                 }

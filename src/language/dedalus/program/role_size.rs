@@ -1,6 +1,6 @@
 //! Constants that size roles, and that the program also reads (semantics §1, *Sizes*).
 
-use super::{Condition, Expr, Program, RelationId, RelationKind, Rule, scalar};
+use super::{Condition, Expr, Program, RelationId, RelationKind, Rule, VariableId, scalar};
 use crate::source::Span;
 use itertools::Itertools as _;
 use serde::{Deserialize, Serialize};
@@ -26,6 +26,17 @@ pub struct RoleSize {
     /// With such a view, an observer rule for each further role, whose body has a match if that
     /// role has another size.
     pub inequalities: Vec<Rule>,
+}
+
+/// A place at which a rule reads a [`RoleSize`] that varies.
+#[derive(Debug, Clone, Copy)]
+pub struct SizeRead {
+    /// The variable that stands for the constant.
+    pub variable: VariableId,
+    /// The [view](RoleSize::view) that will bind the variable.
+    pub view: RelationId,
+    /// The position of the constant.
+    pub span: Span,
 }
 
 /// Why a constant cannot vary with the size of its roles.

@@ -6,6 +6,7 @@
 
 use super::RuleOrigin;
 use super::operand_log::OperandLog;
+use super::role_size::SizeRead;
 use super::{RelationId, Value};
 pub use crate::aggregate::{AggregateBehavior, AggregateFunction};
 use crate::function::{Function, Monotonicity};
@@ -56,6 +57,10 @@ pub struct Rule {
     pub negative: Vec<NegatedAtom>,
     /// The names of the variables, for messages. Names of generated variables start with `_`.
     pub variables: Vec<String>,
+    /// The places at which a variable stands for the size of a role, although no atom binds it yet.
+    /// Only lowering sees such rules, so this is empty in a finished program.
+    #[serde(skip)]
+    pub sizes: Vec<SizeRead>,
     /// Whether evaluation can fail, because of arithmetic, `sum` or a checked comparison. Literal
     /// constants in the head cannot fail. A rule that can fail must be evaluated strictly in the
     /// order that the [module](self) describes.
@@ -250,10 +255,17 @@ impl Rule {
             conditions: Vec::new(),
             negative: Vec::new(),
             variables: Vec::new(),
+            sizes: Vec::new(),
             can_err: false,
             origin: RuleOrigin::default(),
             span,
         }
+    }
+
+    /// Returns whether a variable stands for one of its [sizes](Self::sizes). It then takes the
+    /// place of a constant, and says nothing about the columns in which it occurs.
+    pub fn is_size(&self, variable: VariableId) -> bool {
+        self.sizes.iter().any(|read| read.variable == variable)
     }
 
     /// Returns whether it may send its head to another node.
@@ -299,7 +311,7 @@ impl Rule {
     pub fn is_exact_persistence(&self) -> bool {
         let [atom] = self.positive.as_slice() else { return false };
         let is_unconditional = self.conditions.is_empty() && self.negative.is_empty();
-        if !is_unconditional || self.repeated_atom().is_none() {
+        if !is_unconditional || !self.sizes.is_empty() || self.repeated_atom().is_none() {
             return false;
         }
 

@@ -7,6 +7,7 @@
 
 use super::constants::{Constants, symbol_operand};
 use super::occurrences::{Occurrences, visit_variables};
+use super::role_sizes::VariedSizes;
 use super::safety::{ConditionOrder, PendingCondition};
 use crate::plain::location::BodyLocation;
 use crate::plain::observers::RuleRole;
@@ -17,6 +18,7 @@ use crate::tree::{self, Clause, LiteralKind, positive_atoms};
 use dedalus::diagnostic::typos::nearest;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::function::Function;
+use dedalus::program::role_size::SizeRead;
 use dedalus::program::{
     Atom, Comparator, Expr, Head, NegatedAtom, NegatedTerm, Pattern, Rule, Spelling, Term, Value,
     VariableId,
@@ -35,6 +37,7 @@ pub(super) struct RuleContext<'c, 'a> {
     /// The functions that the program declares.
     pub functions: &'c BTreeMap<String, Function>,
     pub spelling: Spelling,
+    pub sizes: VariedSizes<'c>,
 }
 
 /// Returns the checked rule, or `None` if it has errors. [`dedalus::program::integers`] sets the
@@ -62,6 +65,7 @@ pub(super) fn resolve_rule<'a>(
         role,
         occurrences: Occurrences::read(clause, body_location, role),
         names: Vec::new(),
+        sizes: Vec::new(),
         generated_count: 0,
         implicit_node: None,
         bound: Vec::new(),
@@ -101,6 +105,7 @@ pub(super) fn resolve_rule<'a>(
         conditions: order.conditions(pending)?,
         negative,
         variables: resolver.names,
+        sizes: resolver.sizes,
         can_err: false,
         origin: clause.origin,
         span: clause.span,
@@ -140,6 +145,8 @@ pub(super) struct RuleResolver<'b, 'c, 'a> {
     pub occurrences: Occurrences<'a>,
     /// The name of each variable.
     names: Vec<String>,
+    /// See [`Rule::sizes`].
+    sizes: Vec<SizeRead>,
     generated_count: usize,
     /// Whether a positive atom or the location binds each variable.
     bound: Vec<bool>,
@@ -183,6 +190,14 @@ impl<'a> RuleResolver<'_, '_, 'a> {
                 return self.add_variable(name);
             }
         }
+    }
+
+    /// Returns the variable for an expression that is a varied size. Like the constant, it has a
+    /// value before any literal is evaluated.
+    fn size(&mut self, expr: &ast::Expr) -> Option<VariableId> {
+        let variable = self.context.sizes.variable(expr, &mut self.names, &mut self.sizes)?;
+        self.bound.resize(self.names.len(), true);
+        Some(variable)
     }
 
     /// Records that the body must bind a variable that is used at `span`.
@@ -341,6 +356,9 @@ impl<'a> RuleResolver<'_, '_, 'a> {
                 return Term::Anonymous;
             }
         };
+        if let Some(size) = self.size(expr) {
+            return Term::Variable(size);
+        }
         match &expr.kind {
             ExprKind::Term(TermKind::Variable(name)) => Term::Variable(self.variable(name)),
             ExprKind::Term(TermKind::Anonymous) => Term::Anonymous,
@@ -469,6 +487,9 @@ impl<'a> RuleResolver<'_, '_, 'a> {
 
     /// Resolves an expression. It goes on after an error in one operand, to report every error.
     fn expr(&mut self, expr: &'a ast::Expr) -> Option<Expr> {
+        if let Some(size) = self.size(expr) {
+            return Some(Expr::Variable(size));
+        }
         match &expr.kind {
             ExprKind::Term(TermKind::Variable(name)) => Some(Expr::Variable(self.variable(name))),
             ExprKind::Term(TermKind::OwnNode) => match self.location()? {

@@ -14,7 +14,9 @@ pub(super) fn remove_duplicates(rules: Vec<Rule>) -> Vec<Rule> {
     let mut seen = FxHashSet::default();
     let mut distinct = Vec::with_capacity(rules.len());
     for rule in rules {
-        if seen.insert(encode(&rule)) {
+        // Equal variables can stand for the sizes of different roles.
+        let sizes = Vec::from_iter(rule.sizes.iter().map(|read| read.span));
+        if seen.insert((encode(&rule), sizes)) {
             distinct.push(rule);
         }
     }

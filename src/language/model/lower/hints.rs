@@ -5,6 +5,7 @@
 //! a property that searches test. It becomes a [`Cube`], a conjunction of literals, which only the
 //! prover reads.
 
+use super::role_sizes::VariedSizes;
 use crate::plain::Plain;
 use crate::tree::{Atom, ItemKind, Literal, LiteralKind, Location, atoms, positive_atoms};
 use dedalus::diagnostic::{Diagnostic, codes};
@@ -30,20 +31,25 @@ fn reject<T>(span: Span, help: impl Into<String>) -> Result<T, HintError> {
 }
 
 /// Fills in the hints, ranks and restated lemmas of [`Program::premises`].
-pub(super) fn read(program: &mut Program, plain: &Plain, diagnostics: &mut Vec<Diagnostic>) {
+pub(super) fn read(
+    program: &mut Program,
+    plain: &Plain,
+    sizes: VariedSizes<'_>,
+    diagnostics: &mut Vec<Diagnostic>,
+) {
     let mut lemmas = plain.premises.lemmas.iter();
     for item in &plain.items {
         let (keyword, result) = match &item.kind {
             ItemKind::Hint(kind, body) => {
-                ("lemma", add_hint(program, plain, body, *kind, item.source))
+                ("lemma", add_hint(program, plain, sizes, body, *kind, item.source))
             }
             ItemKind::Rank(name, columns, body) => {
-                ("rank", add_rank(program, plain, name, columns, body))
+                ("rank", add_rank(program, plain, sizes, name, columns, body))
             }
             ItemKind::Lemma(body) => {
                 let head = lemmas.next().expect("each lemma has a rule").head;
                 let is_tested = program.properties.iter().any(|property| property.relation == head);
-                if is_tested && let Some(cube) = restate(program, plain, body) {
+                if is_tested && let Some(cube) = restate(program, plain, sizes, body) {
                     program.premises.restated_lemmas.push((head, cube));
                 }
                 continue;
@@ -61,11 +67,12 @@ pub(super) fn read(program: &mut Program, plain: &Plain, diagnostics: &mut Vec<D
 fn add_hint(
     program: &mut Program,
     plain: &Plain,
+    sizes: VariedSizes<'_>,
     body: &[Literal],
     kind: HintKind,
     span: Span,
 ) -> Result<(), HintError> {
-    let cube = HintReader { kind, ..HintReader::new(program, plain) }.conjunction(body)?;
+    let cube = HintReader { kind, ..HintReader::new(program, plain, sizes) }.cube(body)?;
 
     let has_negation = !cube.absent.is_empty() || !cube.unless.is_empty();
     if has_negation && kind == HintKind::Runs {
@@ -78,12 +85,13 @@ fn add_hint(
 fn add_rank(
     program: &mut Program,
     plain: &Plain,
+    sizes: VariedSizes<'_>,
     name: &Name,
     head: &[Term],
     body: &[Literal],
 ) -> Result<(), HintError> {
-    let mut reader = HintReader::new(program, plain);
-    let body = reader.conjunction(body)?;
+    let mut reader = HintReader::new(program, plain, sizes);
+    let body = reader.cube(body)?;
     let mut columns = Vec::new();
     for term in head {
         let Some(variable) = reader.number_of(&term.kind) else {
@@ -101,15 +109,20 @@ fn add_rank(
 }
 
 /// Restates a lemma without keywords as a cube, if possible.
-fn restate(program: &Program, plain: &Plain, body: &[Literal]) -> Option<Cube> {
-    let reader = HintReader::new(program, plain);
+fn restate(
+    program: &Program,
+    plain: &Plain,
+    sizes: VariedSizes<'_>,
+    body: &[Literal],
+) -> Option<Cube> {
+    let reader = HintReader::new(program, plain, sizes);
     let is_static = |atom: &&Atom| reader.is_static.get(atom.relation.index()) == Some(&true);
     let literals = if atoms(body).iter().all(is_static) {
         with_locations(program, body)
     } else {
         with_ever(&reader, body)?
     };
-    HintReader::new(program, plain).conjunction(&literals).ok()
+    HintReader::new(program, plain, sizes).cube(&literals).ok()
 }
 
 /// Returns the literals of a lemma about runs as an equivalent one about states, if it has only
@@ -191,10 +204,13 @@ struct HintReader<'r> {
     variables: Vec<&'r TermKind>,
     /// The types of the variables that have the value of a lattice.
     lattices: BTreeMap<usize, &'r Lattice>,
+    sizes: VariedSizes<'r>,
+    /// The variable that stands for each size so far, by its view.
+    size_variables: BTreeMap<RelationId, Operand>,
 }
 
 impl<'r> HintReader<'r> {
-    fn new(program: &'r Program, plain: &'r Plain) -> Self {
+    fn new(program: &'r Program, plain: &'r Plain, sizes: VariedSizes<'r>) -> Self {
         HintReader {
             program,
             plain,
@@ -202,11 +218,23 @@ impl<'r> HintReader<'r> {
             is_static: program.static_relations_and_views(),
             variables: Vec::new(),
             lattices: BTreeMap::new(),
+            sizes,
+            size_variables: BTreeMap::new(),
         }
     }
 
     fn is_permanent(&self, id: RelationId) -> bool {
         self.is_static[id] || self.program.is_history(id)
+    }
+
+    /// Reads a whole body. Its sizes are read at any node, since all have the same.
+    fn cube(&mut self, body: &'r [Literal]) -> Result<Cube, HintError> {
+        let mut cube = self.conjunction(body)?;
+        for (view, size) in std::mem::take(&mut self.size_variables) {
+            let row = vec![self.fresh_variable(), size];
+            cube.present.push(((Aspect::Plain, predicate_of(view)), row));
+        }
+        Ok(cube)
     }
 
     /// Reads the positive atoms, then the conditions, and then the negations, so that each finds
@@ -324,8 +352,10 @@ impl<'r> HintReader<'r> {
 
         if matches!(aspect, Aspect::Flying | Aspect::Sent) && self.program.is_message(relation) {
             for part in atom.stamp.as_deref().unwrap_or(&[None, None]) {
-                let term = part.as_ref().map_or(&TermKind::Anonymous, |term| &term.kind);
-                row.push(self.term(term, atom.span)?);
+                row.push(match part {
+                    Some(term) => self.term(&term.kind, term.span)?,
+                    None => self.fresh_variable(),
+                });
             }
         } else if has_stamp {
             return reject(
@@ -581,7 +611,8 @@ impl<'r> HintReader<'r> {
                 }
             },
             ExprKind::Binary(operator, left, right) => {
-                arithmetic(*operator, self.value(cube, left)?, self.value(cube, right)?)
+                let reads_size = self.sizes.within(expr.span).next().is_some();
+                arithmetic(*operator, self.value(cube, left)?, self.value(cube, right)?, reads_size)
             }
             _ => None,
         };
@@ -591,6 +622,14 @@ impl<'r> HintReader<'r> {
     }
 
     fn term(&mut self, term: &'r TermKind, span: Span) -> Result<Operand, HintError> {
+        if let Some(view) = self.sizes.view(term, span) {
+            if self.kind == HintKind::Runs {
+                return reject(span, "with `earlier`, a lemma cannot read a static relation");
+            }
+            let size = self.size_variables.remove(&view).unwrap_or_else(|| self.fresh_variable());
+            self.size_variables.insert(view, size);
+            return Ok(size);
+        }
         if matches!(term, TermKind::Constant(_) | TermKind::Unknown(_)) {
             return match term.constant().and_then(|constant| self.program.symbols.value(constant)) {
                 Some(value) => Ok(Operand::Constant(value)),
@@ -627,7 +666,16 @@ fn lookup_arguments(expr: &Expr) -> Option<&[Expr]> {
     }
 }
 
-fn arithmetic(operator: BinaryOperator, left: Operand, right: Operand) -> Option<Operand> {
+/// If the operands read a size, this also accepts `1 + n` and `n + 1 - 2`, which are valid with its
+/// value.
+fn arithmetic(
+    operator: BinaryOperator,
+    left: Operand,
+    right: Operand,
+    reads_size: bool,
+) -> Option<Operand> {
+    let is_swapped = reads_size && operator == BinaryOperator::Add && left.variable().is_none();
+    let (left, right) = if is_swapped { (right, left) } else { (left, right) };
     let Operand::Constant(Value::Int(number)) = right else { return None };
     let offset = match (operator, left) {
         (BinaryOperator::Add, _) => number,
@@ -641,6 +689,9 @@ fn arithmetic(operator: BinaryOperator, left: Operand, right: Operand) -> Option
         Operand::Variable(variable) => Some(Operand::Plus(variable, offset)),
         Operand::Constant(value) => {
             Some(Operand::Constant(Value::Int(value.integer()?.checked_add(offset)?)))
+        }
+        Operand::Plus(variable, earlier) if reads_size => {
+            Some(Operand::Plus(variable, earlier.checked_add(offset)?))
         }
         Operand::Plus(..) | Operand::Remainder(..) => None,
     }

@@ -24,7 +24,7 @@ use dedalus::lattice::Lattice;
 use dedalus::program::rule::AggregateBehavior;
 use dedalus::program::{
     Condition, Destination, Expr, Head, HeadTerm, NegatedAtom, NegatedTerm, Program, Relation,
-    RelationId, Rule, Term, Value,
+    RelationId, Rule, Term, Value, VariableId,
 };
 use dedalus::source::Span;
 use dedalus::value::CompoundShape;
@@ -89,12 +89,20 @@ pub(super) fn check_rule(
 struct Checker<'a> {
     /// The type of each variable.
     types: Vec<ValueType>,
+    /// The variables that stand for the size of a role. They are checked like the constant.
+    sizes: Vec<VariableId>,
     diagnostics: &'a mut Vec<Diagnostic>,
 }
 
 impl<'a> Checker<'a> {
     fn new(rule: &Rule, diagnostics: &'a mut Vec<Diagnostic>) -> Self {
-        Checker { types: vec![ValueType::default(); rule.variables.len()], diagnostics }
+        let sizes = rule.sizes.iter().map(|read| read.variable).collect();
+        Checker { types: vec![ValueType::default(); rule.variables.len()], sizes, diagnostics }
+    }
+
+    /// Returns whether an expression is the size of a role, and so a positive integer.
+    fn is_size(&self, expr: &Expr) -> bool {
+        matches!(expr, Expr::Variable(variable) if self.sizes.contains(variable))
     }
 
     /// Gives the variables in lattice columns their types. Without `exact`, such a column cannot

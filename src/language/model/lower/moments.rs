@@ -125,10 +125,10 @@ fn as_term(term: &NegatedTerm) -> Term {
     }
 }
 
-/// Returns the variables that a head needs, apart from the location of its body.
-fn view_columns(head: &Head, node: Term) -> Vec<VariableId> {
+/// Returns the variables that the head of a rule needs from its body, apart from the location.
+fn view_columns(rule: &Rule, node: Term) -> Vec<VariableId> {
     let mut variables = BTreeSet::new();
-    for term in &head.terms {
+    for term in &rule.head.terms {
         match term {
             HeadTerm::Expr(expr) => variables.extend(expr.variables()),
             HeadTerm::Aggregate(aggregate) => {
@@ -136,7 +136,7 @@ fn view_columns(head: &Head, node: Term) -> Vec<VariableId> {
             }
         }
     }
-    variables.into_iter().filter(|&variable| Term::Variable(variable) != node).collect()
+    variables.into_iter().filter(|&it| Term::Variable(it) != node && !rule.is_size(it)).collect()
 }
 
 fn head(relation: RelationId, columns: &[VariableId], span: Span) -> Head {
@@ -208,9 +208,11 @@ impl Aligner<'_> {
         }
 
         // They also agree if each fact of the view stands for one fact of the only changing atom.
-        let columns = view_columns(&rule.head, node);
+        let columns = view_columns(rule, node);
         let is_retained = |term: &Term| match term {
-            Term::Variable(variable) => *term == node || columns.contains(variable),
+            Term::Variable(variable) => {
+                *term == node || columns.contains(variable) || rule.is_size(*variable)
+            }
             Term::Constant(_) => true,
             Term::Anonymous => false,
         };
@@ -227,7 +229,7 @@ impl Aligner<'_> {
     }
 
     fn move_body_to_view(&mut self, rule: &mut Rule, node: Term) {
-        let columns = view_columns(&rule.head, node);
+        let columns = view_columns(rule, node);
         let relation = self.add_relation(columns.len(), Hidden::View, rule.head.span);
         let merges = |relation| self.program.relation(relation).lattice.is_some();
 
@@ -336,6 +338,7 @@ impl Aligner<'_> {
             conditions: Vec::new(),
             negative: Vec::new(),
             variables: (1..=columns.len()).map(|column| format!("X{column}")).collect(),
+            sizes: Vec::new(),
             can_err: false,
             origin: RuleOrigin::default(),
             span,

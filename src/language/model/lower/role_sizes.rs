@@ -10,42 +10,96 @@
 //! won() :- votes(K), n(N), 2 * K > N;
 //! ```
 //!
-//! To find the constant in resolved rules, we lower the program again with a *placeholder* for
-//! each use: a huge integer that occurs nowhere else. Then each placeholder becomes a variable.
+//! We lower the program again, and resolve each use of the constant to a variable
+//! ([`Rule::sizes`]). At the end, an atom of the view binds it.
 //!
 //! **Soundness.** In every step, the view has exactly one fact, with the number of members. So in
 //! an instance with k members, each rule derives what it does with the constant k, provided that
-//! the size is mere data. We do not rely on lowering for that. There is no program for other
-//! sizes unless all of the following holds:
+//! the size is mere data. There is no program for other sizes unless all of the following holds:
 //!
 //! 1. The roles are [plain](Program::is_plain_role), and have the size that the constant says.
 //! 2. No use is a location or a step, or in a fact that is dropped if its value is ⊥. These are the
 //!    only ways in which a value decides how a rule or a relation is classified.
-//! 3. With the placeholders, the program has the same relations, of the same kinds.
-//! 4. Each placeholder is found again, so none was folded into another value or left in an item
-//!    that cannot read a view.
+//! 3. With the variables, the program has the same relations, of the same kinds.
+//! 4. Each use has become a variable, so none was left in an item that cannot read a view.
+//!
+//! The stages in between must not conclude anything from the variable that they would not from the
+//! constant. For example, `got(n), K > n` must not give `K > n` the type of the column of `got`.
+//! So integer columns, lattice types, exact persistence and [`super::moments`] ask
+//! [`Rule::is_size`]. For the same reason, the atom of the view comes only after them.
 
 mod facts;
-mod placeholders;
 
 use super::Context;
 use crate::instance::Instance;
 use crate::plain::Plain;
 use crate::resolve::{SizePosition, SizeUse};
-use crate::tree::Action;
+use crate::tree::visit::Visit;
+use crate::tree::{Action, ItemKind};
 use dedalus::diagnostic::any_fatal;
-use dedalus::program::role_size::{FrozenSize, RoleSize};
+use dedalus::program::role_size::{FrozenSize, RoleSize, SizeRead};
 use dedalus::program::rule::AggregateFunction;
 use dedalus::program::{
-    Aggregate, Atom, Comparator, Condition, Expr, HeadTerm, HintKind, Premise, Program, Relation,
-    RelationId, RelationOrigin, Rule, Term, VariableId,
+    Aggregate, Atom, Comparator, Condition, Expr, HeadTerm, Premise, Program, Relation, RelationId,
+    RelationOrigin, Rule, Term, VariableId,
 };
 use dedalus::source::Span;
 use itertools::Itertools;
-use placeholders::Placeholders;
+use syntax::ast::{self, ExprKind, TermKind};
+use syntax::visit::read::Part;
 
 /// The stratum of the views. Only inputs are below it, and all other derived relations above.
 const VIEW_STRATUM: usize = 1;
+
+/// The uses of sizes that become variables, sorted by position. The program of one instance has
+/// none.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct VariedSizes<'a>(&'a [VariedUse]);
+
+struct VariedUse {
+    span: Span,
+    /// An index into [`Premises::sizes`](dedalus::program::Premises::sizes).
+    size: usize,
+    /// The relation that [`add_views`] will add for it.
+    view: RelationId,
+}
+
+impl<'a> VariedSizes<'a> {
+    fn find(self, term: &TermKind, span: Span) -> Option<&'a VariedUse> {
+        self.0.iter().find(|used| used.span == span && term.constant().is_some())
+    }
+
+    /// Returns the view that has the value of a term, if that is a size.
+    pub(super) fn view(self, term: &TermKind, span: Span) -> Option<RelationId> {
+        Some(self.find(term, span)?.view)
+    }
+
+    /// Iterates over the positions of the uses in a part of the program.
+    pub(super) fn within(self, outer: Span) -> impl Iterator<Item = Span> {
+        self.0.iter().map(|used| used.span).filter(move |span| span.starts_within(outer))
+    }
+
+    /// If an expression is a size, returns its variable in the rule that has these
+    /// [`Rule::variables`] and [`Rule::sizes`], and records the use.
+    pub(super) fn variable(
+        self,
+        expr: &ast::Expr,
+        names: &mut Vec<String>,
+        reads: &mut Vec<SizeRead>,
+    ) -> Option<VariableId> {
+        let ExprKind::Term(term) = &expr.kind else { return None };
+        let &VariedUse { span, size, view } = self.find(term, expr.span)?;
+        let variable = match reads.iter().find(|read| read.view == view) {
+            Some(earlier) => earlier.variable,
+            None => {
+                names.push(format!("_Size{size}"));
+                VariableId::new(names.len() - 1)
+            }
+        };
+        reads.push(SizeRead { variable, view, span });
+        Some(variable)
+    }
+}
 
 /// Fills in [`Premises::sizes`](dedalus::program::Premises::sizes). The free inputs must be known.
 pub(super) fn read(program: &mut Program, plain: &Plain, instance: &Instance) {
@@ -107,29 +161,43 @@ pub(crate) fn for_any_size(
         return Err(FrozenSize::Use(used.span));
     }
 
-    let mut placeholders = Placeholders::new(sizes);
-    let mut marked = plain.clone();
-    placeholders.insert(&mut marked, instance)?;
+    let uses = varied_uses(program);
+    let sizes = VariedSizes(&uses);
     let mut diagnostics = Vec::new();
-    let mut general = super::lower(&marked, instance, context, &mut diagnostics);
-    if any_fatal(&diagnostics) {
+    let mut general = super::lower(plain, instance, Context { sizes, ..context }, &mut diagnostics);
+    if any_fatal(&diagnostics) || !have_same_relations(program, &general) {
         let errors = diagnostics.iter().filter(|diagnostic| diagnostic.is_fatal());
         let places = errors.filter_map(|error| Some(error.primary.as_ref()?.span));
-        return Err(placeholders.blame(places.sorted()));
-    }
-    if !have_same_relations(program, &general) {
-        return Err(placeholders.blame([]));
+        let at_error = places.sorted().find_map(|place| sizes.within(place).next());
+        return Err(FrozenSize::Use(at_error.unwrap_or(uses[0].span)));
     }
 
     add_views(&mut general);
-    facts::give_rules(&mut general, instance, &placeholders);
-    read_views(&mut general, &mut placeholders);
-    for (_, limit) in may_limits(plain) {
-        // A proof knows of such a limit only that it is finite.
-        placeholders.accept(limit);
+    let has_view = |used: &VariedUse| general.premises.sizes[used.size].view == Some(used.view);
+    assert!(uses.iter().all(has_view), "internal error: a view has an unexpected index");
+    facts::give_rules(&mut general, instance, sizes);
+
+    let mut followed = read_views(&mut general);
+    followed.extend(terms_of_hints(plain));
+    // A proof knows of such a limit only that it is finite.
+    followed.extend(may_limits(plain).map(|(_, limit)| limit));
+    match uses.iter().find(|used| !followed.contains(&used.span)) {
+        Some(used) => Err(FrozenSize::Use(used.span)),
+        None => Ok(general),
     }
-    placeholders.check_all_found()?;
-    Ok(general)
+}
+
+/// Returns the uses of all sizes. Their views follow the other relations, one for each role.
+fn varied_uses(program: &Program) -> Vec<VariedUse> {
+    let mut uses = Vec::new();
+    let mut relation_count = program.relations.len();
+    for (size, RoleSize { uses: spans, roles, .. }) in program.premises.sizes.iter().enumerate() {
+        let view = RelationId::new(relation_count);
+        uses.extend(spans.iter().map(|&span| VariedUse { span, size, view }));
+        relation_count += roles.len();
+    }
+    uses.sort_by_key(|used| used.span);
+    uses
 }
 
 /// Returns whether each relation has the same index, name and kind in two programs.
@@ -200,14 +268,13 @@ fn inequality(view: RelationId, other: RelationId, span: Span) -> Rule {
     rule
 }
 
-/// Replaces the placeholders in all rules, facts, assumptions, lemmas and ranks.
-fn read_views(program: &mut Program, placeholders: &mut Placeholders) {
+/// Binds the sizes in all rules, facts and assumptions, and returns the positions of their uses.
+fn read_views(program: &mut Program) -> Vec<Span> {
     let premises = &mut program.premises;
-    let views: Vec<RelationId> = premises.sizes.iter().filter_map(|size| size.view).collect();
-
+    let mut uses = Vec::new();
     let fact_rules = premises.facts.iter_mut().filter_map(|given| given.rule.as_deref_mut());
     for rule in program.rules.iter_mut().chain(fact_rules) {
-        placeholders.replace_in_rule(rule, &views, &[]);
+        uses.extend(bind_sizes(rule, &[]));
     }
 
     // An observer reads the view at any node, since all have the same.
@@ -216,24 +283,41 @@ fn read_views(program: &mut Program, placeholders: &mut Placeholders) {
         _ => None,
     });
     for rule in program.observers.iter_mut().chain(&mut premises.initial).chain(assumptions) {
-        placeholders.replace_in_rule(rule, &views, &[Term::Anonymous]);
+        uses.extend(bind_sizes(rule, &[Term::Anonymous]));
     }
+    uses
+}
 
-    // A lemma with `earlier` cannot read a static relation.
-    let hints = premises.hints.iter_mut().filter(|hint| hint.kind != HintKind::Runs);
-    let hints = hints.map(|hint| &mut hint.cube);
-    for cube in hints.chain(premises.ranks.iter_mut().map(|rank| &mut rank.body)) {
-        for used in placeholders.replace_in_cube(cube, &views) {
-            placeholders.accept(used);
+/// Binds each size of a rule by an atom that starts with `location`, and returns the positions of
+/// their uses.
+fn bind_sizes(rule: &mut Rule, location: &[Term]) -> Vec<Span> {
+    let reads = std::mem::take(&mut rule.sizes);
+    for &SizeRead { variable, view, span } in reads.iter().unique_by(|read| read.view) {
+        // If `moments` has split a rule, both parts list all sizes.
+        let term = Term::Variable(variable);
+        let is_read = rule.exprs().flat_map(Expr::variables).contains(&variable)
+            || rule.positive.iter().any(|atom| atom.terms.contains(&term));
+        if is_read {
+            rule.positive.push(atom(view, [location, &[term]].concat(), span));
         }
     }
+    reads.iter().map(|read| read.span).collect()
+}
 
-    // The rule of such a lemma has all its uses, so the second form can simply go.
-    premises.restated_lemmas.retain_mut(|(relation, cube)| {
-        let found = placeholders.replace_in_cube(cube, &views);
-        let mut lemmas = program.properties.iter().filter(|lemma| lemma.relation == *relation);
-        lemmas.all(|lemma| placeholders.uses_within(lemma.span).all(|used| found.contains(&used)))
-    });
+/// Returns the positions of the terms of hints and ranks. [`super::hints`] reads each of them, and
+/// reports an error for a size that it cannot bind.
+fn terms_of_hints(plain: &Plain) -> Vec<Span> {
+    let mut spans = Vec::new();
+    for item in &plain.items {
+        if let ItemKind::Hint(_, body) | ItemKind::Rank(_, _, body) = &item.kind {
+            body.read(&mut |part| {
+                if let Part::Term(_, span) = part {
+                    spans.push(span);
+                }
+            });
+        }
+    }
+    spans
 }
 
 fn atom(relation: RelationId, terms: Vec<Term>, span: Span) -> Atom {

@@ -276,7 +276,7 @@ fn bind_first_occurrences(pattern: &mut Pattern, unbound: &mut Vec<VariableId>) 
 }
 
 /// Reads an expression as a pattern. For example, `(X, Y + 1)` binds `X` and compares with `Y + 1`.
-fn to_pattern(expr: &Expr) -> Pattern {
+pub(super) fn to_pattern(expr: &Expr) -> Pattern {
     match expr {
         Expr::Variable(variable) => Pattern::Bind(*variable),
         Expr::Apply(Function::Tuple, fields) => {

@@ -7,5 +7,6 @@ mod mistakes;
 mod programs;
 mod reading;
 mod rewording;
+mod role_sizes;
 mod rules;
 mod warnings;

@@ -310,6 +310,7 @@ fn copy_rule(source: &Relation, kind: RuleKind, from: RelationId, to: RelationId
         conditions: Vec::new(),
         negative: Vec::new(),
         variables: variables().map(|variable| format!("X{}", variable.0 + 1)).collect(),
+        sizes: Vec::new(),
         can_err: false,
         span,
     }

@@ -286,6 +286,7 @@ fn join(kind: RuleKind, head: &Atom, body: &[&Atom], variable_count: usize) -> R
         conditions: Vec::new(),
         negative: Vec::new(),
         variables: (0..variable_count).map(|index| format!("X{index}")).collect(),
+        sizes: Vec::new(),
         can_err: false,
         span,
     }

@@ -40,7 +40,7 @@ impl Checker<'_> {
         };
         ordered
             .into_iter()
-            .filter(|expr| may_be_bottom(expr, &is_never_bottom))
+            .filter(|expr| !self.is_size(expr) && may_be_bottom(expr, &is_never_bottom))
             .map(guard)
             .collect()
     }
@@ -80,9 +80,11 @@ impl Checker<'_> {
         let Expr::Apply(function @ (Function::Min | Function::Max), parts) = expr else {
             return vec![expr];
         };
-        let has_integer = parts
-            .iter()
-            .any(|part| part.is_arithmetic() || matches!(part, Expr::Constant(Value::Int(_))));
+        let has_integer = parts.iter().any(|part| {
+            part.is_arithmetic()
+                || self.is_size(part)
+                || matches!(part, Expr::Constant(Value::Int(_)))
+        });
         if self.grows_in_total_order(expr) || (has_integer && *function == Function::Max) {
             parts.iter().flat_map(|part| self.parts_to_guard(part)).collect()
         } else if has_integer {

@@ -1,6 +1,6 @@
 //! Checks that comparisons, equations and patterns use growing values only monotonically.
 
-use super::{Checker, ValueType, type_mismatch};
+use super::{Checker, ValueType, is_max_or_min, type_mismatch};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::function::Function;
 use dedalus::lattice::Lattice;
@@ -142,10 +142,12 @@ impl Checker<'_> {
         let Some(lattice) = lattice else { return };
 
         for (side_type, opposite) in [(&left_type, &*right), (&right_type, &*left)] {
-            if let Some(expected) = &side_type.lattice
-                && let Expr::Constant(value) = opposite
-                && expected.normalize(*value).is_err()
-            {
+            let Some(expected) = &side_type.lattice else { continue };
+            let is_outside = match opposite {
+                Expr::Constant(value) => expected.normalize(*value).is_err(),
+                _ => self.is_size(opposite) && !is_max_or_min(expected),
+            };
+            if is_outside {
                 self.diagnostics.push(type_mismatch(expected, span));
             }
         }

@@ -14,8 +14,8 @@ pub(super) struct NotMonotone;
 impl Checker<'_> {
     pub(super) fn infer(&self, expr: &Expr) -> Result<ValueType, NotMonotone> {
         match expr {
-            Expr::Constant(_) => Ok(ValueType::default()),
-            Expr::Variable(variable) => Ok(self.types[*variable].clone()),
+            Expr::Variable(variable) if !self.is_size(expr) => Ok(self.types[*variable].clone()),
+            Expr::Constant(_) | Expr::Variable(_) => Ok(ValueType::default()),
             Expr::Negate(operand) => {
                 if self.infer(operand)?.grows {
                     Err(NotMonotone)
@@ -43,12 +43,15 @@ impl Checker<'_> {
         }
 
         let both_grow = left_type.grows && right_type.grows;
-        let is_nonnegative = |expr: &Expr| matches!(expr, Expr::Constant(Value::Int(0..)));
+        let is_nonnegative =
+            |expr: &Expr| matches!(expr, Expr::Constant(Value::Int(0..))) || self.is_size(expr);
         let preserves_order = match operator {
             BinaryOperator::Add => !both_grow || left_type.lattice == right_type.lattice,
             BinaryOperator::Subtract => !right_type.grows,
             BinaryOperator::Multiply => is_nonnegative(left) || is_nonnegative(right),
-            BinaryOperator::Divide => matches!(right, Expr::Constant(Value::Int(1..))),
+            BinaryOperator::Divide => {
+                matches!(right, Expr::Constant(Value::Int(1..))) || self.is_size(right)
+            }
             BinaryOperator::Remainder => false,
         };
         let growing = if left_type.grows { left_type } else { right_type };
@@ -134,7 +137,8 @@ impl Checker<'_> {
             self.report_nonmonotonic(span, "this function");
             return;
         };
-        if !fits_column(expr, &inferred, lattice) {
+        if !fits_column(expr, &inferred, lattice) || (self.is_size(expr) && !is_max_or_min(lattice))
+        {
             let mut error = type_mismatch(lattice, span);
             if inferred.lattice.as_ref().is_some_and(is_max_or_min) && lattice.is_total() {
                 let help =

@@ -1,7 +1,7 @@
 //! Finds the lattice types that variables have, or could have, in a rule that has been checked.
 
 use super::{Checker, ValueType};
-use dedalus::function::Function;
+use crate::lower::safety::to_pattern;
 use dedalus::lattice::Lattice;
 use dedalus::program::{Comparator, Condition, Expr, Pattern, Relation, Rule, VariableId};
 use dedalus::source::Span;
@@ -17,7 +17,8 @@ pub(crate) fn variable_types(rule: &Rule, relations: &[Relation]) -> Vec<Option<
 
 /// Returns the type of an expression whose variables have these types.
 pub(crate) fn expression_type(expr: &Expr, variables: &[Option<Lattice>]) -> Option<Lattice> {
-    let checker = Checker { types: final_types(variables), diagnostics: &mut Vec::new() };
+    let checker =
+        Checker { types: final_types(variables), sizes: Vec::new(), diagnostics: &mut Vec::new() };
     checker.infer(expr).ok()?.lattice
 }
 
@@ -46,7 +47,11 @@ impl Binding<'_> {
             return vec![(*variable, expression_type(value, variables))];
         }
 
-        let mut checker = Checker { types: final_types(variables), diagnostics: &mut Vec::new() };
+        let mut checker = Checker {
+            types: final_types(variables),
+            sizes: Vec::new(),
+            diagnostics: &mut Vec::new(),
+        };
         let member =
             Condition::Member { pattern: pattern.clone(), value: value.clone(), each, span };
         checker.check_conditions(&mut [member]);
@@ -70,17 +75,6 @@ pub(crate) fn bindings(condition: &Condition) -> Vec<Binding<'_>> {
         Condition::Member { ref pattern, ref value, each, span } => {
             vec![Binding { pattern: unbind(pattern), value, each, span }]
         }
-    }
-}
-
-/// Returns the pattern that an expression would be if none of its variables had a value.
-fn to_pattern(expr: &Expr) -> Pattern {
-    match expr {
-        Expr::Variable(variable) => Pattern::Bind(*variable),
-        Expr::Apply(Function::Tuple, fields) => {
-            Pattern::Tuple(fields.iter().map(to_pattern).collect())
-        }
-        _ => Pattern::Any,
     }
 }
 

@@ -1,21 +1,20 @@
 //! Turns a fact such as `missing(#server, n - 1)@1;` into a rule, because lowering has computed
 //! its columns with one value of `n`.
 
-use super::placeholders::Placeholders;
+use super::VariedSizes;
 use crate::instance::{Fact, Instance};
 use crate::lower::names;
-use dedalus::program::{Expr, HeadTerm, Program, Symbols};
+use dedalus::program::{Expr, HeadTerm, Program, Rule, Symbols};
 use std::collections::BTreeMap;
 use syntax::ast::{self, Argument, ExprKind};
 
-/// Sets the [rule](dedalus::program::WrittenFact::rule) of each fact whose columns read a size. It
-/// still has placeholders.
+/// Sets the [rule](dedalus::program::WrittenFact::rule) of each fact whose columns read a size.
 ///
-/// A fact whose last column merges gets no rule, so its uses are never found. At another size, its
-/// value could be ⊥, and without that fact its relation might be an event.
-pub(super) fn give_rules(program: &mut Program, instance: &Instance, placeholders: &Placeholders) {
+/// A fact whose last column merges gets no rule, so its uses are never followed. At another size,
+/// its value could be ⊥, and without that fact its relation might be an event.
+pub(super) fn give_rules(program: &mut Program, instance: &Instance, sizes: VariedSizes<'_>) {
     for Fact { atom, .. } in &instance.facts {
-        if placeholders.uses_within(atom.span).next().is_none() {
+        if sizes.within(atom.span).next().is_none() {
             continue;
         }
 
@@ -24,15 +23,15 @@ pub(super) fn give_rules(program: &mut Program, instance: &Instance, placeholder
                 continue;
             }
 
+            let mut rule = given.as_rule();
             let terms =
                 atom.columns.iter().zip(&given.fact.values).map(|(column, &value)| match column {
                     _ if column.is_unknown() => Some(Expr::Constant(value)),
-                    Argument::Expr(expr) => convert(expr, &program.symbols, placeholders),
+                    Argument::Expr(expr) => convert(expr, &program.symbols, sizes, &mut rule),
                     Argument::Aggregate(_) => None,
                 });
             let Some(terms) = terms.collect::<Option<Vec<Expr>>>() else { continue };
 
-            let mut rule = given.as_rule();
             rule.can_err = terms.iter().any(Expr::computes);
             rule.head.terms = terms.into_iter().map(HeadTerm::Expr).collect();
             given.rule = Some(Box::new(rule));
@@ -40,14 +39,20 @@ pub(super) fn give_rules(program: &mut Program, instance: &Instance, placeholder
     }
 }
 
-/// Returns a column of a valid fact without evaluating it.
-fn convert(expr: &ast::Expr, symbols: &Symbols, placeholders: &Placeholders) -> Option<Expr> {
-    let operand = |expr| convert(expr, symbols, placeholders);
+/// Returns a column of a valid fact without evaluating it. Its sizes become variables of `rule`.
+fn convert(
+    expr: &ast::Expr,
+    symbols: &Symbols,
+    sizes: VariedSizes<'_>,
+    rule: &mut Rule,
+) -> Option<Expr> {
+    if let Some(size) = sizes.variable(expr, &mut rule.variables, &mut rule.sizes) {
+        return Some(Expr::Variable(size));
+    }
+
+    let mut operand = |expr| convert(expr, symbols, sizes, rule);
     Some(match &expr.kind {
-        ExprKind::Term(term) => match placeholders.value_at(expr.span) {
-            Some(placeholder) => Expr::Constant(placeholder),
-            None => Expr::Constant(symbols.value(term.constant()?)?),
-        },
+        ExprKind::Term(term) => Expr::Constant(symbols.value(term.constant()?)?),
         ExprKind::Negate(inner) => Expr::Negate(Box::new(operand(inner)?)),
         ExprKind::Binary(operator, left, right) => {
             Expr::Binary(*operator, Box::new(operand(left)?), Box::new(operand(right)?))
