@@ -34,9 +34,7 @@
 //! in only one way.
 
 mod clauses;
-pub(crate) mod guess;
 mod maps;
-pub(crate) mod safety;
 mod schemas;
 mod scope;
 mod set_terms;
@@ -320,4 +318,19 @@ impl<'s> SymbolicRun<'s> {
         self.add_literals(&mut body, literals, BodyTime::Ever, |_| 0);
         body
     }
+}
+
+/// Completes a query with the axioms about its run, for the predicates in `cone`, and about
+/// values.
+pub(crate) fn with_background_axioms(
+    mut axioms: Vec<Axiom>,
+    run: &SymbolicRun<'_>,
+    cone: &BTreeSet<PredicateId>,
+) -> Vec<Axiom> {
+    axioms.extend(run.axioms(cone));
+    if run.setting.is_fair {
+        axioms.push(Axiom::fact("late-is-large", SmtTerm::integer(2).less(late())));
+    }
+    axioms.extend(run.value_axioms(&axioms));
+    axioms
 }

@@ -8,7 +8,7 @@
 //! **Soundness.** If such a query has no model, its claim follows from the claims that it uses. A
 //! claim may be used in full, or as an induction hypothesis for the earlier positions of a run. If
 //! all cycles of uses consist of hypotheses, then the components of this graph can be proved one
-//! after the other, each by induction ([`crate::axioms::safety`], [`crate::catch_up`]).
+//! after the other, each by induction ([`crate::rules::run_axioms`], [`crate::rules::catch_up`]).
 //! Nothing in a certificate is trusted: it may choose any lemma or invariant, because it has to
 //! prove what it chooses.
 
@@ -19,10 +19,11 @@ pub mod version;
 pub use check::read;
 
 use crate::ProofBasis;
+use crate::claims::confluence::ConfluenceClaim;
+use crate::claims::lemma::Lemma;
+use crate::claims::outline::Outline;
 use crate::claims::strengthen::{StrengthenedFrom, Strengthening};
-use crate::claims::{ClaimEntry, ClaimEvidence, ClaimId, Lemma, ProofClaim, Prover};
-use crate::confluence::ConfluenceClaim;
-use crate::induction::Outline;
+use crate::claims::{ClaimEntry, ClaimEvidence, ClaimId, ProofClaim, Prover};
 use crate::translate::rules::PredicateId;
 use dedalus::program::cube::Cube;
 use serde::{Deserialize, Serialize};

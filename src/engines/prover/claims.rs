@@ -7,36 +7,36 @@
 //! [`query`] turns a claim into axioms that the solver must refute, and [`portfolio`] picks subsets
 //! of them that may be easier. [`strengthen`] derives further claims from a property.
 
-mod portfolio;
-mod query;
+pub(crate) mod confluence;
+pub(crate) mod lemma;
+pub(crate) mod outline;
 pub(crate) mod strengthen;
 
-pub(crate) use query::{QueryExtent, predicates_in_assumptions, with_background_axioms};
-
 use crate::axioms::RunSetting;
-use crate::catch_up::FailedQuery;
-use crate::confluence::ConfluenceClaim;
-use crate::induction::Progress;
-use crate::induction::cubes::NumericFacts;
-use crate::induction::{OrderedLemma, Outline, cubes};
-use crate::instances::samples::{self, RefutedClaims, SampleSet, SampledStep};
+use crate::cubes::{self, NumericFacts};
+use crate::guess::samples::{self, RefutedClaims, SampleSet, SampledStep};
+use crate::induction::OrderedLemma;
+use crate::rules::catch_up::FailedQuery;
+use crate::rules::run_axioms::query::QueryExtent;
 use crate::schedule::{Allowance, Route, SMALL_MODEL, share};
 use crate::translate::rules::{
-    ClausalProgram, ClauseAtom, ClauseLiteral, PredicateId, PredicateStructure, TimeDomain,
-    predicate_of,
+    ClausalProgram, ClauseLiteral, PredicateId, PredicateStructure, predicate_of,
 };
 use crate::translate::translate;
+use crate::translate::views::brief_predicates;
 use crate::{CandidateCounterexample, ProofLimits, ProofTask};
+use confluence::ConfluenceClaim;
 use dedalus::plant_bug;
-use dedalus::program::cube::Cube;
-use dedalus::program::cube::RelationAspect;
+use dedalus::program::cube::{Cube, RelationAspect};
 use dedalus::program::{Feature, HintKind, Promise, Property, PropertyKind};
+use lemma::{Lemma, Spreading};
+use outline::{Outline, Progress};
 use semantics::budget::Budget;
 use smt::instantiation::{
     PartialModel, PortfolioEntry, QueryLimits, QueryResult, Refutation, SmallModel, Stride, refute,
     small_model,
 };
-use smt::terms::{Axiom, AxiomSource, FunctionSymbol, SmtTerm, Theory};
+use smt::terms::{Axiom, AxiomSource, FunctionSymbol, Theory};
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 use std::sync::Arc;
@@ -53,67 +53,6 @@ impl std::fmt::Display for ClaimId {
     }
 }
 
-/// The statement that a body has no match in any run.
-#[derive(Debug, Clone)]
-pub(crate) struct Lemma {
-    /// The atom whose position in the run orders the violations, for an induction.
-    pub subject: Option<ClauseAtom>,
-    /// Atoms at the node of the subject that hold in its step or before.
-    pub earlier: Vec<ClauseAtom>,
-    /// The other literals. Their atoms mean "at some time".
-    pub body: Vec<ClauseLiteral>,
-    /// Whether negated local atoms mean "not up to the subject" instead of "at no time". The body
-    /// then has more matches, so the lemma says more.
-    pub looks_back: bool,
-    /// Set by [`Lemma::from_spreading`]. Such a lemma is about fair runs only.
-    pub spreading: Option<Spreading>,
-}
-
-/// The statement that, in a fair run, a fact at one replica holds at each other one at some time.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Spreading {
-    /// The local predicate whose facts spread.
-    pub predicate: PredicateId,
-    /// The role of the replicas, or `None` for all nodes.
-    pub among: Option<PredicateId>,
-}
-
-impl Lemma {
-    /// Returns the lemma that forbids a body. The subject is its first positive atom that can
-    /// change.
-    pub(crate) fn new(rules: &ClausalProgram, mut body: Vec<ClauseLiteral>) -> Lemma {
-        let subject_index = body.iter().position(|literal| {
-            matches!(literal, ClauseLiteral::Positive(_))
-                && rules.time_of(literal) != TimeDomain::Static
-        });
-        let subject = match subject_index {
-            Some(index) => body.remove(index).atom().cloned(),
-            None => None,
-        };
-        Lemma { subject, earlier: Vec::new(), body, looks_back: false, spreading: None }
-    }
-
-    /// Returns `never replica(N), replica(M), r(#N, X), notin r(#M, X)`. Queries rely on the
-    /// negation being last.
-    pub(crate) fn from_spreading(rules: &ClausalProgram, spreading: Spreading) -> Lemma {
-        let here = rules.generic_atom(spreading.predicate, "X_");
-        let mut elsewhere = here.clone();
-        elsewhere.arguments[0] = SmtTerm::variable("Other_", rules.node_sort());
-
-        let mut body = Vec::new();
-        for predicate in spreading.among.into_iter().chain([rules.node]) {
-            for node in [here.location(), elsewhere.location()] {
-                body.push(ClauseLiteral::Positive(ClauseAtom {
-                    predicate,
-                    arguments: vec![node.clone()],
-                }));
-            }
-        }
-        body.extend([ClauseLiteral::Positive(here), ClauseLiteral::Negative(elsewhere)]);
-        Lemma { spreading: Some(spreading), ..Lemma::new(rules, body) }
-    }
-}
-
 /// A statement about all runs of all instances.
 #[derive(Debug, Clone)]
 pub(crate) enum ProofClaim {
@@ -121,7 +60,7 @@ pub(crate) enum ProofClaim {
     Never(Lemma),
     /// A property that reads this predicate in global snapshots holds.
     Snapshots(PropertyKind, PredicateId),
-    /// No reachable state matches this cube, which [catch-up](crate::catch_up) may then use.
+    /// No reachable state matches this cube, which [catch-up](crate::rules::catch_up) may then use.
     Invariant(Cube),
     /// A step towards confluence.
     Confluence(ConfluenceClaim),
@@ -187,7 +126,7 @@ impl ProofClaim {
 pub(crate) enum ClaimEvidence {
     /// The axioms about runs contradict a violation of it.
     Query(Box<Refutation>),
-    /// The obligations of [catch-up](crate::catch_up) are refuted. Each comes with its title.
+    /// The obligations of [catch-up](crate::rules::catch_up) are refuted. Each comes with its title.
     CatchUp(Vec<(String, Arc<Refutation>)>),
     /// It follows from other claims without a query.
     Argument { reason: &'static str, premises: Vec<ClaimId> },
@@ -361,7 +300,7 @@ impl<'p> Prover<'p> {
         let hints = self.rules.hints.clone();
         for (index, hint) in hints.iter().enumerate() {
             if hint.kind == HintKind::Runs
-                && let Some(lemma) = cubes::lemma(&hint.cube, &self.rules)
+                && let Some(lemma) = lemma::lemma(&hint.cube, &self.rules)
             {
                 let claim = self.add_claim(ProofClaim::Never(lemma));
                 self.entries[claim].hint = Some(index);
@@ -369,7 +308,7 @@ impl<'p> Prover<'p> {
         }
         for (index, hint) in hints.iter().enumerate() {
             if hint.kind == HintKind::States
-                && let Some(lemma) = cubes::implied_lemma(&hint.cube, &self.rules)
+                && let Some(lemma) = lemma::implied_lemma(&hint.cube, &self.rules)
             {
                 let claim = self.add_claim(ProofClaim::Never(lemma));
                 self.entries[claim].implied_by = Some(index);
@@ -614,7 +553,7 @@ impl<'p> Prover<'p> {
 /// Marks the heads of the rules that may count forever, such as `n(X + 1)@next :- n(X)`, as
 /// *endless*: a run may have infinitely many different facts of them.
 fn mark_counters(rules: &mut ClausalProgram, task: ProofTask<'_>) {
-    let eventually_empty = crate::commutativity::brief_predicates(rules);
+    let eventually_empty = brief_predicates(rules);
     for counter in &task.analysis.counters {
         let rule = &task.program.rules[counter.rule];
         let mut needed = rule.positive.iter().map(|atom| predicate_of(atom.relation));

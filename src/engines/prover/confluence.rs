@@ -1,8 +1,8 @@
 //! Divides confluence into claims about single predicates, and says how they follow from each
 //! other.
 //!
-//! [Catch-up](crate::catch_up) proves what two runs ever derive, and
-//! [commuting updates](crate::commutativity) prove how a fold of messages ends. [`arguments`]
+//! [Catch-up](crate::rules::catch_up) proves what two runs ever derive, and
+//! [commuting updates](crate::rules::commutativity) prove how a fold of messages ends. [`arguments`]
 //! passes their results to each other, and on to the outputs. [`candidates`] guesses which claims
 //! to make.
 //!
@@ -24,86 +24,14 @@ mod explain;
 
 pub(crate) use arguments::{BY_POLARITY, trusts_polarity};
 
-use crate::catch_up::{CatchUpSearch, Direction, Machine, TableClaim};
+use crate::claims::confluence::ConfluenceClaim;
 use crate::claims::{ClaimEvidence, ClaimId, ProofClaim, Prover};
-use crate::commutativity::{Views, basis, is_view};
-
+use crate::rules::catch_up::CatchUpSearch;
 use crate::translate::rules::{PredicateId, TimeDomain};
-
-use serde::{Deserialize, Serialize};
+use crate::translate::views::{Views, basis, is_view};
 use std::collections::BTreeSet;
 
-/// A statement about any two fair runs without faults, which have the same instance, inputs and
-/// choices.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub(crate) enum ConfluenceClaim {
-    /// A fact that holds at some time in one run holds at some time in the other.
-    Ever(PredicateId),
-    /// The same, except that its last column may be further in this direction.
-    Best(PredicateId, Direction),
-    /// The machine passes through the same sequence of states.
-    Sequence(Machine),
-    /// Only steps with an input send this message, and a node's k-th such step sends the same.
-    SameSends(PredicateId),
-    /// In each run, no two steps send the same fact of this message.
-    SentOnce(PredicateId),
-    /// This holds in each of the runs.
-    Table(TableClaim),
-    /// In each run, facts that agree in this many leading columns are equal, even at different
-    /// times.
-    Unique(PredicateId, usize),
-    /// From some step on, the runs have the same facts in the same steps.
-    Late(PredicateId),
-    /// The same facts become permanently true. For the outputs, this is confluence.
-    Ultimate(PredicateId),
-}
-
 use ConfluenceClaim::*;
-
-impl ConfluenceClaim {
-    pub(crate) fn predicates(&self) -> Vec<PredicateId> {
-        match self {
-            Ever(predicate)
-            | Best(predicate, _)
-            | SameSends(predicate)
-            | SentOnce(predicate)
-            | Unique(predicate, _)
-            | Late(predicate)
-            | Ultimate(predicate) => vec![*predicate],
-            Sequence(machine) => machine.predicates.iter().copied().collect(),
-            Table(claim) => vec![claim.table],
-        }
-    }
-
-    /// Whether it speaks of each run on its own.
-    pub(crate) fn is_about_one_run(&self) -> bool {
-        matches!(self, SentOnce(_) | Table(_) | Unique(..))
-    }
-
-    /// Returns the claim in words, given the names of its predicates.
-    pub(crate) fn describe(&self, names: &str) -> String {
-        match self {
-            Ever(_) => format!("all runs have the same facts of {names} at some time"),
-            Best(_, Direction::Up) => format!("each run gets {names} as high as any other"),
-            Best(_, Direction::Down) => format!("each run gets {names} as low as any other"),
-            Sequence(Machine { is_driven: true, .. }) => {
-                format!("a node's inputs determine its {names}")
-            }
-            Sequence(_) => format!("all runs take {names} through the same states"),
-            SameSends(_) => format!("a node's inputs determine the {names} that it sends"),
-            SentOnce(_) => format!("no fact of {names} is sent twice"),
-            Table(TableClaim { progress, .. }) => match progress {
-                None => format!("{names} has one row for each key"),
-                Some((_, Direction::Up)) => format!("{names} only rises"),
-                Some((_, Direction::Down)) => format!("{names} only falls"),
-            },
-            Unique(_, width) => format!("{names} has one fact for the same first {width} columns"),
-            Late(_) => format!("all runs have the same facts of {names} in late steps"),
-            Ultimate(_) => format!("all runs end with the same facts of {names}"),
-        }
-    }
-}
 
 /// The result of trying to prove that all fair runs agree on the outputs.
 pub(crate) enum Agreement {

@@ -4,24 +4,16 @@
 //! only some of their instances. If no run is like it, it suggests which lemma is missing.
 //!
 //! A model of a whole run is shown as a tree of causes ([`causes`]), and a counterexample to an
-//! obligation about a few steps as a table of facts ([`step`], [`two_runs`]).
+//! obligation about a few steps as a [table](tabulate) of facts.
 
 mod causes;
-mod printer;
-mod step;
-mod trace;
-mod two_runs;
+pub(crate) mod printer;
 
 pub(crate) use causes::from_run;
-pub(crate) use step::from_obligation;
-pub(crate) use two_runs::from_two_runs;
 
-use crate::translate::rules::{ClausalProgram, PredicateId, predicate_of};
-use dedalus::program::HelperKind;
-use dedalus::program::{Program, RelationId};
-use itertools::Itertools as _;
+use crate::translate::rules::{ClausalProgram, PredicateId};
+use dedalus::program::RelationId;
 use smt::instantiation::ModelFact;
-use std::collections::BTreeSet;
 
 /// The number of lines beyond which a candidate counterexample becomes hard to read.
 const MAX_LINES: usize = 16;
@@ -129,35 +121,9 @@ impl CandidateCounterexample {
     }
 }
 
-/// Returns the relation by which users know a predicate. For the helper through which a `may` or
-/// `must` rule offers an input, that is the input's relation. For the values that are merged into a
-/// lattice relation, it is that relation.
-pub(crate) fn user_relation(
-    program: &Program,
-    rules: &ClausalProgram,
-    predicate: PredicateId,
-) -> Option<RelationId> {
-    let mut inputs = program.environment.inputs.iter();
-    if let Some(input) = inputs.find(|input| predicate_of(input.offer) == predicate) {
-        return Some(input.relation);
-    }
-    match rules.predicates.iter().find(|aggregate| aggregate.members() == Some(predicate)) {
-        Some(aggregate) => aggregate.relation,
-        None => rules.predicates[predicate].relation,
-    }
-}
-
-/// If a predicate is the view through which lemmas read what `once` remembers, returns its message.
-pub(crate) fn remembered_message(program: &Program, predicate: PredicateId) -> Option<RelationId> {
-    let view = RelationId(predicate.0);
-    let is_memory = predicate.index() < program.relations.len()
-        && program.helper_kind(view) == Some(HelperKind::OnceMemory);
-    is_memory.then(|| program.source_relation(view))
-}
-
 /// If the function of a fact belongs to a predicate, splits its name. For example, `ever.vote`
 /// gives `ever` and the predicate `vote`.
-fn symbol_and_predicate<'f>(
+pub(crate) fn symbol_and_predicate<'f>(
     rules: &ClausalProgram,
     fact: &'f ModelFact,
 ) -> Option<(&'f str, PredicateId)> {
@@ -166,29 +132,27 @@ fn symbol_and_predicate<'f>(
     Some((symbol, predicate))
 }
 
-/// Lists the relations behind some predicates for the user, without generated ones.
-pub(crate) fn relation_names(
-    program: &Program,
-    rules: &ClausalProgram,
-    predicates: impl IntoIterator<Item = PredicateId>,
-) -> String {
-    let relations: BTreeSet<_> = predicates
-        .into_iter()
-        .filter_map(|predicate| {
-            user_relation(program, rules, predicate)
-                .or_else(|| aggregating_relation(rules, predicate))
-        })
-        .collect();
-    if relations.is_empty() {
-        return "the state".to_string();
-    }
-    relations.into_iter().map(|id| format!("`{}`", program.relation(id).name)).join(", ")
+const FACTS_PER_LINE: usize = 3;
+
+pub(crate) struct PrintedSection {
+    pub label: &'static str,
+    pub texts: Vec<String>,
 }
 
-/// If a helper has the members of an aggregate, returns the relation of the rule with that
-/// aggregate.
-fn aggregating_relation(rules: &ClausalProgram, members: PredicateId) -> Option<RelationId> {
-    let reads_result = |read: PredicateId| rules.predicates[read].members() == Some(members);
-    let clause = rules.clauses.iter().find(|clause| clause.body_predicates().any(reads_result))?;
-    rules.predicates[clause.head.predicate].relation
+/// Returns the sections as aligned lines, or nothing if they are too many to read.
+pub(crate) fn tabulate(mut sections: Vec<PrintedSection>) -> Vec<CounterexampleLine> {
+    sections.retain(|section| !section.texts.is_empty());
+    let width = sections.iter().map(|section| section.label.len()).max().unwrap_or(0);
+
+    let mut lines = Vec::new();
+    for section in sections {
+        for (index, facts) in section.texts.chunks(FACTS_PER_LINE).enumerate() {
+            let label = if index == 0 { section.label } else { "" };
+            lines.push(CounterexampleLine {
+                depth: 0,
+                text: format!("{label:width$}  {}", facts.join(", ")),
+            });
+        }
+    }
+    if lines.len() > MAX_LINES { Vec::new() } else { lines }
 }

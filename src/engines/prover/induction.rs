@@ -47,114 +47,36 @@
 //! | [`generalize`] | turns a counterexample into a cube |
 //! | [`failure`] | chooses the counterexample that the user sees |
 
-mod clocks;
-pub(crate) mod cubes;
 mod derivation;
-pub(crate) mod encoding;
 mod failure;
-mod generalize;
 mod lemmas;
-mod monotonicity;
-mod provenance;
 mod queries;
-mod routine;
 mod search;
-pub(crate) mod system;
+mod story;
 
 pub use lemmas::HintStatus;
 pub(crate) use lemmas::OrderedLemma;
-pub(crate) use provenance::missing_effect;
 
-use crate::ProofAssumption;
+use crate::claims::outline::{Outline, PartProof, Progress, ProofPart};
 use crate::claims::{ClaimEvidence, ClaimId, ProofClaim, Prover};
-use crate::commutativity::{Stage, Views, is_view};
 use crate::counterexample::CandidateCounterexample;
-use crate::quiescence::Order;
+use crate::cubes::{self, NumericFacts};
+use crate::encoding::{EncodedFacts, StepEncoding, truth};
+use crate::guess::Vocabulary;
+use crate::rules::commutativity::Stage;
+use crate::rules::quiescence::Order;
+use crate::system::{self, StateCopies, SymbolicSystem, Version};
 use crate::translate::rules::{
     ClausalProgram, ClauseLiteral, PredicateId, TimeDomain, predicate_of,
 };
-use cubes::NumericFacts;
+use crate::translate::views::{Views, is_view};
 use dedalus::program::cube::{Aspect, Cube, RelationAspect};
 use dedalus::program::{HintKind, PropertyKind};
-use encoding::{EncodedFacts, StepEncoding, truth};
 use semantics::mechanism::Mechanism;
-use serde::{Deserialize, Serialize};
 use smt::instantiation::Refutation;
 use smt::terms::Axiom;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
-use system::{StateCopies, SymbolicSystem, Version};
-
-/// A statement within a proof that has queries of its own.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub(crate) enum ProofPart {
-    /// The obligation with this number, in the order of [`Induction::require`], holds.
-    Required(usize),
-    /// No reachable state matches the cube with this number.
-    Reached(usize),
-    /// No *reordered* state matches the cube with this number. Such a state results from a
-    /// reachable one by applying updates in any order ([`crate::commutativity`]).
-    Reordered(usize),
-}
-
-impl ProofPart {
-    /// Returns the number of its cube, if it is a part of the invariant.
-    fn cube_number(self) -> Option<usize> {
-        match self {
-            ProofPart::Required(_) => None,
-            ProofPart::Reached(number) | ProofPart::Reordered(number) => Some(number),
-        }
-    }
-
-    fn is_required(self) -> bool {
-        matches!(self, ProofPart::Required(_))
-    }
-
-    fn is_reached(self) -> bool {
-        matches!(self, ProofPart::Reached(_))
-    }
-}
-
-/// What a certificate must record, so that its check can derive the queries of a proof again.
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
-pub(crate) struct Outline {
-    /// For the rule of commuting updates, the index of the plan.
-    pub plan: usize,
-    /// The order of deliveries on which that rule relies.
-    #[serde(skip)]
-    pub order: Option<ProofAssumption>,
-    /// For the rule of quiescence, the indices of the measures by which the state settles.
-    pub measures: Option<Vec<usize>>,
-    /// If that rule has shown the goal at rest first, the measures for a state that has settled.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub measures_at_rest: Option<Vec<usize>>,
-    /// If that rule has shown several stated outcomes at once, their claims.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub together: Vec<ClaimId>,
-    /// The cubes whose consecution has a query for each trigger of the step.
-    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
-    pub split: BTreeSet<usize>,
-    /// The cubes that need no queries because they restate a proved claim, with that claim.
-    pub restated: BTreeMap<usize, ClaimId>,
-    /// The cubes, by their numbers.
-    pub cubes: BTreeMap<usize, Cube>,
-    /// The parts of the proof. During the search, this includes the guesses that queries may assume
-    /// although they are not proved yet.
-    pub parts: BTreeSet<ProofPart>,
-    /// The claims that the proof rests on.
-    pub needs: Vec<ClaimId>,
-}
-
-impl Outline {
-    /// Whether each cube that a part names exists, and is to be proved for reachable states. That
-    /// is also the base case for reordered states.
-    fn is_well_formed(&self) -> bool {
-        self.parts.iter().filter_map(|part| part.cube_number()).all(|number| {
-            self.cubes.contains_key(&number) && self.parts.contains(&ProofPart::Reached(number))
-        })
-    }
-}
 
 /// A query that must have no model once the invariant is added to it.
 #[derive(Clone)]
@@ -231,51 +153,6 @@ impl Obligation {
 pub(crate) struct AfterUpdate {
     pub query: Obligation,
     pub state: EncodedFacts,
-}
-
-/// The proof of a [`ProofPart`].
-#[derive(Default, Clone)]
-struct PartProof {
-    /// The refuted queries, with their titles.
-    queries: Vec<(String, Arc<Refutation>)>,
-    /// The parts that it assumes.
-    needs: BTreeSet<ProofPart>,
-}
-
-/// What the proofs about one transition system have found out, so that the next can go on from
-/// there.
-#[derive(Clone)]
-pub(crate) struct Progress {
-    system: Arc<SymbolicSystem>,
-    cubes: BTreeMap<usize, Cube>,
-    /// The cubes that are proved, along with all that they assume.
-    proofs: BTreeMap<ProofPart, PartProof>,
-    restated: BTreeMap<usize, ClaimId>,
-    split: BTreeSet<usize>,
-    suspended: BTreeSet<ProofPart>,
-}
-
-impl Progress {
-    fn new(system: Arc<SymbolicSystem>) -> Progress {
-        Progress {
-            system,
-            cubes: BTreeMap::new(),
-            proofs: BTreeMap::new(),
-            restated: BTreeMap::new(),
-            split: BTreeSet::new(),
-            suspended: BTreeSet::new(),
-        }
-    }
-}
-
-/// The form of guessed cubes.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Vocabulary {
-    /// They may relate any facts and absences.
-    Free,
-    /// The [`provenance`] invariants link the nodes, so a guess either denies two facts, or says
-    /// what one node must have. There are far fewer such guesses that are true by coincidence.
-    History,
 }
 
 /// A proof in progress, with the invariant so far.

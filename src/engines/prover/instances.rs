@@ -15,7 +15,6 @@
 //! | [`simplify`] | smaller and more natural versions of an instance that fails |
 //! | [`suggestions`] | the assumptions that could rule out such an instance |
 //! | [`trace`] | random runs of an instance |
-//! | [`samples`] | what such runs tell the prover |
 #![expect(
     clippy::disallowed_fields,
     clippy::disallowed_methods,
@@ -24,10 +23,9 @@
 
 mod build;
 mod directed;
-mod generate;
+pub(crate) mod generate;
 mod inputs;
 mod repair;
-pub(crate) mod samples;
 mod simplify;
 mod suggestions;
 pub(crate) mod trace;
@@ -240,7 +238,7 @@ impl InstanceGenerator {
 impl GeneratedInstance {
     /// Like [`InstanceGenerator::text`], with these names for some values. A trace of
     /// [`Self::program`] renames none.
-    fn text_with(&self, new_names: &BTreeMap<&Value, String>) -> String {
+    pub(crate) fn text_with(&self, new_names: &BTreeMap<&Value, String>) -> String {
         // `--instance` replaces the fixed inputs too, so the text lists them.
         let program = &self.program;
         let inputs = given_inputs(program, |id| program.relation(id).is_edb());

@@ -85,26 +85,28 @@
 
 pub mod audit;
 mod axioms;
-mod catch_up;
 pub mod certificate;
 mod claims;
-mod commutativity;
 mod confluence;
 mod counterexample;
+mod cubes;
+mod encoding;
+mod guess;
 mod induction;
 pub mod instances;
 pub mod lattice_laws;
 pub mod obstacle;
-mod quiescence;
 mod report;
+mod rules;
 mod schedule;
 mod support;
+mod system;
 pub mod theory;
 mod translate;
 
 pub use counterexample::{CandidateCounterexample, CounterexampleLine, Remark, Remedy};
+pub use guess::samples::{SimulatedViolation, refute_hints};
 pub use induction::HintStatus;
-pub use instances::samples::{SimulatedViolation, refute_hints};
 pub use report::{FaultCoverage, ProofBasis, ProofStatus, ProverReport};
 pub use schedule::{ProofLimits, takes_route, work_so_far};
 pub use translate::roles;

@@ -1,12 +1,14 @@
 //! The result of an *attempt*, or one call of the prover: for each goal, what its proof rests on,
 //! or how it might fail.
 
-use crate::claims::{ClaimId, Lemma, ProofClaim, Prover};
+use crate::claims::confluence::ConfluenceClaim::{Ever, Late};
+use crate::claims::lemma::Lemma;
+use crate::claims::outline::Outline;
+use crate::claims::{ClaimId, ProofClaim, Prover};
 use crate::confluence::Agreement;
-use crate::confluence::ConfluenceClaim::{Ever, Late};
 use crate::counterexample::{self, CandidateCounterexample};
+use crate::cubes;
 use crate::induction::HintStatus;
-use crate::induction::{Outline, cubes};
 use crate::support::ProvedGoal;
 use crate::translate::rules::{PredicateId, ProofAssumption, predicate_of};
 use classifier::Theorem;

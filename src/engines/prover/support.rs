@@ -14,9 +14,9 @@
 //! 3. It is an order of deliveries that spares some updates from having to commute.
 //! 4. It says that inputs end, which every rule about fair runs takes for granted.
 
+use crate::claims::outline::Outline;
 use crate::claims::{ClaimEvidence, ClaimId, ProofClaim, Prover};
 use crate::confluence::BY_POLARITY;
-use crate::induction::Outline;
 use crate::translate::rules::{
     ClauseLiteral, PredicateId, ProofAssumption, Statement, TimeDomain, predicate_of,
 };

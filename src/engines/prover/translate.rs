@@ -28,7 +28,8 @@
 //! | [`premises`], [`hints`] | Translate assumptions, lemmas and ranks. |
 //! | [`shared`] | Drops the location of facts that all nodes share. |
 //! | [`sorts`], [`finish`] | Infer the sorts of columns, and give them to all terms. |
-//! | [`structure`], [`joins`], [`auxiliary`] | Analyze the result, and extend it for proofs. |
+//! | [`structure`], [`joins`], [`views`], [`auxiliary`] | Analyze the result, and extend it for proofs. |
+//! | [`untranslated`], [`names`] | Say what is left out, and how users know a predicate. |
 
 mod auxiliary;
 mod body;
@@ -36,18 +37,20 @@ mod declare;
 mod finish;
 mod hints;
 pub(crate) mod joins;
+pub(crate) mod names;
 mod operations;
 mod premises;
 pub(crate) mod rules;
 mod shared;
 pub(crate) mod sorts;
 mod structure;
+pub(crate) mod untranslated;
+pub(crate) mod views;
 
 pub(crate) use operations::{arithmetic, compare, precedes};
 pub use premises::roles;
 pub(crate) use premises::{SerialNodes, faulty_nodes, named_nodes, serial_nodes, split_into_roles};
 
-use crate::obstacle::{TranslationError, UntranslatedItem};
 use body::{ClauseBuilder, ProjectionKey, Viewpoint};
 use dedalus::function::Function;
 use dedalus::program::{
@@ -61,6 +64,7 @@ use rules::{
 use smt::terms::SmtTerm;
 use sorts::{ClassIndex, Classes, NODES};
 use std::collections::{BTreeMap, BTreeSet};
+use untranslated::{TranslationError, UntranslatedItem};
 
 /// Translates a program. What has no translation is listed in [`ClausalProgram::untranslated`].
 pub(crate) fn translate(program: &Program) -> ClausalProgram {

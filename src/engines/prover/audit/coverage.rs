@@ -4,7 +4,7 @@
 //! Runs of small instances miss a rule that needs a weight above 50, or a third round of an
 //! election. So this part of the audit takes one relation at a time, and gives it arbitrary facts
 //! of the relations that it reads. The reference evaluator applies its rules to them, the [step
-//! encoding](crate::induction::encoding) applies its clauses, and the results must be equal. The
+//! encoding](crate::encoding) applies its clauses, and the results must be equal. The
 //! states come from the [solver](super::firing), and from the simulated runs if no state from the
 //! solver fires the item.
 //!
@@ -19,7 +19,7 @@ use super::evaluate::{ClauseEvaluator, Rows};
 use super::firing::{CandidateStates, StateFinder};
 use super::model::{EncodingModel, IndexedEncoding};
 use super::states::TestState;
-use crate::induction::system::SymbolicSystem;
+use crate::system::SymbolicSystem;
 use crate::translate::rules::{PredicateId, predicate_of};
 use dedalus::program::{Fact, Program, RelationId, Rule};
 use dedalus::source::Span;

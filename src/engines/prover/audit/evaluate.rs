@@ -8,7 +8,7 @@
 //! Whatever cannot be evaluated is `None`, such as a variable that nothing binds or a function that
 //! fails. The audit does not compare anything that depends on it.
 
-use crate::catch_up::law::IN_FIRST_RUN;
+use crate::rules::catch_up::law::IN_FIRST_RUN;
 use crate::translate::rules::{
     AggregateKind, ClausalProgram, ClauseLiteral, PredicateId, PredicateKind,
 };

@@ -1,4 +1,4 @@
-//! Tests what [catch-up](crate::catch_up) tells the solver about one run against a real one.
+//! Tests what [catch-up](crate::rules::catch_up) tells the solver about one run against a real one.
 //!
 //! The run says what is stored and what arrives at each moment. The definitions must then derive
 //! the facts of each step, and no law may have a match of its premise without one of a case. The
@@ -9,11 +9,11 @@ use super::model::{EncodingModel, IndexedEncoding, Unevaluable};
 use super::transitions::{
     GivenRows, Inbox, are_known_to_differ, at_node, static_rows, stored_before,
 };
-use crate::catch_up::law::{Law, moments};
-use crate::catch_up::steps::{Stage, StepTheory};
 use crate::claims::Prover;
-use crate::induction::encoding::simplified;
+use crate::encoding::simplified;
 use crate::instances::trace::RandomRun;
+use crate::rules::catch_up::law::{Law, moments};
+use crate::rules::catch_up::steps::{Stage, StepTheory};
 use crate::translate::rules::{ClauseLiteral, PredicateId, PredicateKind};
 use dedalus::program::{Fact, Program, Value};
 use std::collections::BTreeSet;

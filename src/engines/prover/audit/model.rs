@@ -1,10 +1,10 @@
-//! Evaluates a [step encoding](crate::induction::encoding) like a Datalog program: given the rows
+//! Evaluates a [step encoding](crate::encoding) like a Datalog program: given the rows
 //! of its free predicates, computes those of the others.
 //!
 //! An encoding has a *copy* of a predicate for each state or step that it describes.
 
 use super::evaluate::{ClauseEvaluator, Rows, TermValues};
-use crate::induction::encoding::CopyClause;
+use crate::encoding::CopyClause;
 use crate::translate::rules::{
     ClausalProgram, ClauseAtom, ClauseLiteral, PredicateId, PredicateKind,
 };
@@ -22,7 +22,7 @@ const MAX_ROUNDS: usize = 64;
 #[derive(Clone, Copy, PartialEq)]
 pub(super) struct Unevaluable;
 
-/// The clauses of an [encoding](crate::induction::encoding), indexed for evaluation.
+/// The clauses of an [encoding](crate::encoding), indexed for evaluation.
 pub(super) struct IndexedEncoding {
     rules: ClausalProgram,
     /// The clauses of each predicate.

@@ -5,8 +5,8 @@
 //! only tests do it.
 
 use super::MAX_RUN_WORK;
-use crate::axioms::{RunSetting, SymbolicRun, integer_variable, late, now};
-use crate::claims::{Prover, with_background_axioms};
+use crate::axioms::{RunSetting, SymbolicRun, integer_variable, late, now, with_background_axioms};
+use crate::claims::Prover;
 use crate::instances::trace::{RANDOM_STEPS, RandomRun};
 use crate::translate::rules::{
     ClausalProgram, ClauseAtom, PredicateId, PredicateKind, TimeDomain, predicate_of,

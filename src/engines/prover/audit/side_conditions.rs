@@ -3,10 +3,10 @@
 
 use crate::ProofTask;
 use crate::claims::Prover;
-use crate::commutativity::brief_predicates;
 use crate::confluence::trusts_polarity;
 use crate::instances::trace::{MAX_ROUNDS, RandomRun, agree, facts_of};
 use crate::translate::rules::PredicateId;
+use crate::translate::views::brief_predicates;
 use classifier::polarity::Settling;
 use dedalus::program::{Program, RelationId};
 use semantics::StepRecord;

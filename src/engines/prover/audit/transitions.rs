@@ -12,8 +12,8 @@
 use super::evaluate::{ClauseEvaluator, Rows};
 use super::model::{EncodingModel, IndexedEncoding};
 use crate::axioms::now;
-use crate::induction::system::{SymbolicSystem, Version};
 use crate::instances::trace::RandomRun;
+use crate::system::{SymbolicSystem, Version};
 use crate::translate::rules::{
     ArrivalKind, ClausalProgram, PredicateId, PredicateKind, TimeDomain, predicate_of,
 };

@@ -6,7 +6,7 @@
 
 use super::values::apply_to_variables;
 use super::{BodyFormula, SymbolicRun, integer_variable};
-use crate::induction::cubes::destructuring;
+use crate::cubes::destructuring;
 use crate::translate::joins::{JoinLeaf, LeafKind};
 use crate::translate::rules::{AggregateKind, ClausalProgram, PredicateId, PredicateKind};
 use crate::translate::sorts::{ValuePart, overloaded};

@@ -3,13 +3,15 @@
 
 use super::parse::{Command, Section, parse_sections};
 use super::{CertificateContents, CertificateFlaw, CertificateQuery, Header, Method, Origin};
+use crate::claims::lemma::{self, Lemma, Spreading};
+use crate::claims::outline::Outline;
 use crate::claims::strengthen::Strengthening;
-use crate::claims::{ClaimEvidence, ClaimId, Lemma, ProofClaim, Prover, QueryExtent, Spreading};
-use crate::commutativity::is_role;
-use crate::induction::{Outline, cubes};
+use crate::claims::{ClaimEvidence, ClaimId, ProofClaim, Prover};
+use crate::rules::run_axioms::query::QueryExtent;
 use crate::support::{Justification, ProvedGoal, Support};
 use crate::translate::rules::{PredicateId, TimeDomain};
-use crate::{ProofLimits, ProofTask, covers_fair_runs, is_provable};
+use crate::translate::views::is_role;
+use crate::{ProofLimits, ProofTask, covers_fair_runs, cubes, is_provable};
 use classifier::proof_rule::ProofRule;
 use petgraph::algo::has_path_connecting;
 use petgraph::graphmap::DiGraphMap;
@@ -159,7 +161,7 @@ impl AttemptChecker<'_> {
                 self.prover.strengthen(goal, mode).into_iter().nth(index).map(ProofClaim::Never)
             }
             Origin::SameAtRest => Some(ProofClaim::SameAtRest(self.prover.output_predicates())),
-            Origin::Guess(ref guess) => cubes::lemma(guess, rules).map(ProofClaim::Never),
+            Origin::Guess(ref guess) => lemma::lemma(guess, rules).map(ProofClaim::Never),
             Origin::Spreads(predicate, among)
                 if among.is_none_or(|role| is_role(rules, role)) && is_local(predicate) =>
             {

@@ -11,7 +11,8 @@
 //! Soundness does not depend on these heuristics, because the property still needs a query of its
 //! own, which may use the lemmas once they are proved.
 
-use super::{ClaimId, Lemma, ProofClaim, Prover};
+use super::lemma::Lemma;
+use super::{ClaimId, ProofClaim, Prover};
 use crate::translate::rules::{ClauseLiteral, TimeDomain};
 use dedalus::program::PropertyKind;
 

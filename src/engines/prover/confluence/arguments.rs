@@ -4,13 +4,13 @@
 //! A predicate is *finite* if a run has finitely many different facts of it, and *brief* if it has
 //! facts in finitely many steps only.
 
-use super::ConfluenceClaim::{self, *};
-use crate::catch_up::{Machine, TableClaim};
 use crate::claims::Prover;
-use crate::commutativity::{Views, are_finite, brief_predicates, is_view};
+use crate::claims::confluence::ConfluenceClaim::{self, *};
+use crate::claims::confluence::{Machine, TableClaim};
 use crate::translate::rules::{
     ClauseLiteral, PredicateId, PredicateKind, TimeDomain, predicate_of,
 };
+use crate::translate::views::{Views, are_finite, brief_predicates, is_view};
 use classifier::Polarity;
 use dedalus::plant_bug;
 use dedalus::program::{Feature, Program, RelationId, RuleKind};

@@ -1,15 +1,15 @@
 //! Guesses from the form of the rules which claims a proof of confluence may need. Each still has
 //! to be proved.
 
-use super::ConfluenceClaim::{self, *};
 use crate::axioms::contains_operator;
-use crate::catch_up::{Direction, Machine, TableClaim};
 use crate::claims::Prover;
-use crate::commutativity::{Views, is_view, local_cone};
-use crate::instances::samples::RefutedClaims;
+use crate::claims::confluence::ConfluenceClaim::{self, *};
+use crate::claims::confluence::{Direction, Machine, TableClaim};
+use crate::guess::samples::RefutedClaims;
 use crate::translate::rules::{
     ArrivalKind, NormalClause, PredicateId, PredicateKind, TimeDomain, predicate_of, with_location,
 };
+use crate::translate::views::{Views, is_view, local_cone};
 use dedalus::graph::reachable;
 use dedalus::program::RuleKind;
 use itertools::{Itertools as _, iproduct};

@@ -1,10 +1,10 @@
 //! Says in the program's words why it is confluent, or where the proof got stuck.
 
-use super::ConfluenceClaim::*;
-use crate::catch_up::TableClaim;
-use crate::catch_up::law::REASON_PREFIX;
+use crate::claims::confluence::ConfluenceClaim::*;
+use crate::claims::confluence::TableClaim;
 use crate::claims::{ClaimEvidence, ClaimId, ProofClaim, Prover};
-use crate::counterexample::{relation_names, user_relation};
+use crate::rules::catch_up::law::REASON_PREFIX;
+use crate::translate::names::{relation_names, user_relation};
 use crate::translate::rules::{ClauseLiteral, PredicateId};
 use itertools::Itertools as _;
 use std::collections::BTreeSet;

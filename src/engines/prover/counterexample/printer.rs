@@ -5,8 +5,8 @@
 //! use. A set or a map is printed with the members that the model mentions, so different values can
 //! look alike. Primes then tell them apart, as in `{v1}` and `{v1}'`.
 
-use super::user_relation;
-use crate::induction::cubes::{self, NumericFacts};
+use crate::cubes::{self, NumericFacts};
+use crate::translate::names::user_relation;
 use crate::translate::rules::{
     AggregateKind, ClausalProgram, PredicateId, PredicateKind, STAMP, predicate_of,
 };
@@ -24,7 +24,7 @@ const TRUE: i64 = 1;
 /// The depth at which nested values only get a name, because in a model a set can contain itself.
 const MAX_DEPTH: usize = 6;
 
-pub(super) struct ModelPrinter<'m> {
+pub(crate) struct ModelPrinter<'m> {
     program: &'m Program,
     rules: &'m ClausalProgram,
     model: &'m PartialModel,
@@ -34,7 +34,7 @@ pub(super) struct ModelPrinter<'m> {
 }
 
 impl<'m> ModelPrinter<'m> {
-    pub(super) fn new(
+    pub(crate) fn new(
         program: &'m Program,
         rules: &'m ClausalProgram,
         model: &'m PartialModel,
@@ -51,7 +51,7 @@ impl<'m> ModelPrinter<'m> {
     }
 
     /// Returns the name of a value, and invents one if it has none yet.
-    pub(super) fn name_value(&mut self, class: ClassIndex, value: i64) -> String {
+    pub(crate) fn name_value(&mut self, class: ClassIndex, value: i64) -> String {
         self.name_nested(class, value, 0)
     }
 
@@ -86,7 +86,7 @@ impl<'m> ModelPrinter<'m> {
     }
 
     /// Prints a fact of a run without its time, or returns `None` if its predicate is a helper.
-    pub(super) fn show_fact(
+    pub(crate) fn show_fact(
         &mut self,
         predicate: PredicateId,
         arguments: &[i64],
@@ -111,7 +111,7 @@ impl<'m> ModelPrinter<'m> {
 
     /// Prints a row of one of the tables in `facts`, or returns `None` if users do not know its
     /// predicate.
-    pub(super) fn show_row(
+    pub(crate) fn show_row(
         &mut self,
         table: RelationAspect,
         values: &[i64],

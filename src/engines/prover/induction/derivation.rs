@@ -19,9 +19,10 @@
 //! A lemma with `finally` is about one state at rest. If that state has a match, it has one with a
 //! shortest derivation, so (3) applies there too.
 
-use super::encoding::{PredicateCopy, StepEncoding};
-use super::system::Version;
-use super::{Induction, Obligation, cubes};
+use super::{Induction, Obligation};
+use crate::cubes;
+use crate::encoding::{PredicateCopy, StepEncoding};
+use crate::system::Version;
 use crate::translate::rules::{ClauseAtom, ClauseLiteral, PredicateId, PredicateKind};
 use dedalus::plant_bug;
 use dedalus::program::cube::{Aspect, Cube};

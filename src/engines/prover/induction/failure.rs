@@ -1,13 +1,14 @@
 //! Explains why no inductive invariant was found. The search meets many counterexamples, of which
 //! the user sees one, if possible with a suggested lemma that would exclude it.
 
-use super::cubes::{self, CubeMatcher};
-use super::system::Version;
-use super::{Induction, Obligation, ProofPart};
+use super::{Induction, Obligation, story};
+use crate::claims::outline::ProofPart;
 use crate::claims::{ClaimId, Prover};
-use crate::counterexample::{self, CandidateCounterexample, Remark};
-use crate::instances::samples::SampleSet;
+use crate::counterexample::{CandidateCounterexample, Remark};
+use crate::cubes::{self, CubeMatcher};
+use crate::guess::samples::SampleSet;
 use crate::schedule::{Allowance, STEP_QUERY, Scheduled as _};
+use crate::system::Version;
 use crate::translate::rules::predicate_of;
 use dedalus::program::cube::{Aspect, Cube};
 use semantics::mechanism::Mechanism;
@@ -194,7 +195,7 @@ impl Induction<'_, '_> {
             .map(|model| (&complete, model))
             .chain([(&failure.obligation, &failure.model)]);
         let candidates = models.map(|(obligation, model)| {
-            counterexample::from_obligation(self, obligation, model, lemma.as_ref())
+            story::from_obligation(self, obligation, model, lemma.as_ref())
         });
         // The smaller counterexample comes first, so it wins a tie.
         self.counterexample = candidates.min_by_key(Rank::of);

@@ -5,15 +5,16 @@
 //! fixed amount of work, and whatever follows the first failure is discarded, so the result does
 //! not depend on the number of threads.
 
+use super::Induction;
 use super::failure::Failure;
 use super::search::OpenObligation;
-use super::{Induction, PartProof, Progress, ProofPart, cubes};
-use crate::ProofAssumption;
+use crate::claims::outline::{PartProof, Progress, ProofPart};
 use crate::claims::{ClaimId, Prover};
 use crate::counterexample::CandidateCounterexample;
-use crate::instances::samples::{SimulatedViolation, find_violation};
+use crate::guess::samples::{SimulatedViolation, find_violation};
 use crate::schedule::{STEP_QUERY, Scheduled as _, share};
 use crate::translate::rules::{AggregateKind, PredicateKind};
+use crate::{ProofAssumption, cubes};
 use dedalus::plant_bug;
 use dedalus::program::HintKind;
 use dedalus::program::cube::Cube;

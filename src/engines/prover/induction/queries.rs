@@ -5,24 +5,23 @@
 //! predicate that stands for a relation in one state of a query. A *reordered* state results from
 //! applying updates to one node in another order than a run does.
 
-use super::Vocabulary;
-use super::cubes::{CubeTerms, is_prophetic};
-use super::encoding::{EncodedFacts, StepEncoding, equal, simplified};
-use super::system::StateCopies;
-use super::system::Version;
-use super::{AfterUpdate, Induction, Obligation, ProofPart, ShownFacts, cubes};
-use crate::axioms::SymbolicRun;
-use crate::claims::{predicates_in_assumptions, with_background_axioms};
-use crate::counterexample::{relation_names, remembered_message};
+use super::{AfterUpdate, Induction, Obligation, ShownFacts};
+use crate::axioms::{SymbolicRun, with_background_axioms};
+use crate::claims::outline::ProofPart;
+use crate::cubes::{self, CubeTerms, is_prophetic};
+use crate::encoding::{EncodedFacts, StepEncoding, equal, simplified};
+use crate::guess::Vocabulary;
+use crate::system::{StateCopies, Version};
+use crate::translate::names::{relation_names, remembered_message};
 use crate::translate::rules::{
     AggregateKind, ClauseLiteral, PredicateId, PredicateKind, PredicateStructure,
 };
+use crate::translate::views::predicates_in_assumptions;
 use dedalus::plant_bug;
 use dedalus::program::cube::{Aspect, Cube, RelationAspect};
 use itertools::Itertools as _;
 use smt::terms::{Axiom, AxiomSource, SmtTerm, TermHead};
-use std::collections::BTreeMap;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The cost of applying an invariant with a negated atom.
 const IMPLICATION_COST: u8 = 12;

@@ -4,18 +4,17 @@
 //! A *cube* is a conjunction of literals that no reachable state should match. A *part* of the
 //! proof is either this statement about one cube, or an obligation that the caller requires.
 
-use super::Vocabulary;
-use super::cubes;
-use super::cubes::{Column, CubeMatcher, NumericFacts};
-use super::encoding::EncodedFacts;
 use super::failure::Failure;
-use super::generalize::{self, BadState, Generalizer};
-use super::system::Version;
-use super::{Induction, Obligation, PartProof, ProofPart};
-use crate::instances::samples::SampleSet;
+use super::{Induction, Obligation};
+use crate::claims::outline::{PartProof, ProofPart};
+use crate::cubes::{self, Column, CubeMatcher, NumericFacts};
+use crate::encoding::EncodedFacts;
+use crate::guess::Vocabulary;
+use crate::guess::generalize::{self, BadState, Generalizer};
+use crate::guess::samples::SampleSet;
 use crate::schedule::{STEP_QUERY, share};
-use crate::translate::rules::{ClausalProgram, ClauseLiteral};
-use crate::translate::rules::{PredicateId, PredicateKind};
+use crate::system::Version;
+use crate::translate::rules::{ClausalProgram, ClauseLiteral, PredicateId, PredicateKind};
 use dedalus::program::cube::{Aspect, Cube, RelationAspect};
 use smt::instantiation::{PartialModel, PortfolioEntry, QueryLimits, QueryResult, Stride};
 use smt::terms::{Axiom, AxiomSource, SmtTerm};

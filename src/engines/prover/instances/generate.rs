@@ -10,7 +10,7 @@ use rand::{RngExt as _, SeedableRng as _};
 use std::collections::BTreeSet;
 
 /// The seed for the program's own instance.
-pub(super) const ORIGINAL_SEED: u64 = 0;
+pub(crate) const ORIGINAL_SEED: u64 = 0;
 
 /// The seeds that are positive multiples of this number give an instance from scratch.
 const SCRATCH_PERIOD: u64 = 3;
@@ -237,7 +237,7 @@ impl InstanceGenerator {
     }
 
     /// Adds many inputs to an instance, and a node if there is room.
-    pub(super) fn enrich(
+    pub(crate) fn enrich(
         &self,
         instance: &GeneratedInstance,
         random: &mut ChaCha8Rng,

@@ -5,12 +5,12 @@
 //! at last quiescence. Open keys get a try with what catch-up has found out about tables.
 
 use super::{Scheduled as _, share};
-use crate::catch_up::CatchUpSearch;
+use crate::claims::confluence::ConfluenceClaim::{self, Ever, Late};
 use crate::claims::{ClaimId, ProofClaim, Prover};
-use crate::commutativity::local_cone;
 use crate::confluence::Agreement;
-use crate::confluence::ConfluenceClaim::{self, Ever, Late};
-use crate::induction::cubes;
+use crate::cubes;
+use crate::rules::catch_up::CatchUpSearch;
+use crate::translate::views::local_cone;
 use dedalus::program::cube::Aspect;
 use dedalus::program::{HintKind, Promise};
 use smt::instantiation::QueryLimits;

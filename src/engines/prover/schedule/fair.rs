@@ -3,11 +3,11 @@
 use super::share::{self, Share};
 use super::{Allowance, Scheduled as _};
 use crate::claims::{ClaimId, Prover};
-use crate::commutativity::brief_predicates;
 use crate::confluence::Agreement;
 use crate::covers_fair_runs;
-use crate::quiescence::Order;
+use crate::rules::quiescence::Order;
 use crate::translate::rules::{PredicateId, TimeDomain};
+use crate::translate::views::brief_predicates;
 use dedalus::program::RuleKind;
 
 impl Prover<'_> {

@@ -14,7 +14,7 @@ use crate::claims::{ClaimId, ProofClaim, Prover};
 use crate::confluence::Agreement;
 use crate::counterexample::CandidateCounterexample;
 use crate::induction::HintStatus;
-use crate::quiescence::Order;
+use crate::rules::quiescence::Order;
 use dedalus::program::{HintKind, Premises, Program};
 use itertools::Itertools as _;
 use semantics::mechanism::Mechanism;

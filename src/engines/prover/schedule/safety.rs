@@ -3,11 +3,10 @@
 
 use super::share::{self, Share};
 use super::{SIDE_TASK, Scheduled as _};
-use crate::axioms::guess::guess_lemmas;
 use crate::claims::strengthen::Strengthening;
-use crate::claims::{ClaimId, ProofClaim, Prover};
-use crate::induction::cubes;
-use crate::instances::samples::SampledRuns;
+use crate::claims::{ClaimId, ProofClaim, Prover, lemma};
+use crate::guess::runs::guess_lemmas;
+use crate::guess::samples::SampledRuns;
 use crate::translate::rules::PredicateId;
 use dedalus::program::HintKind;
 use itertools::Itertools as _;
@@ -252,7 +251,7 @@ impl Prover<'_> {
 
         let mut claims = Vec::new();
         for guess in guesses {
-            let Some(lemma) = cubes::lemma(&guess, &self.rules) else { continue };
+            let Some(lemma) = lemma::lemma(&guess, &self.rules) else { continue };
             let claim = self.add_claim(ProofClaim::Never(lemma));
             self.entries[claim].guess = Some(guess);
             claims.push(claim);

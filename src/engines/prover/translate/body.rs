@@ -13,7 +13,7 @@ pub(super) use projection::ProjectionKey;
 use super::Translator;
 use super::rules::{ClauseAtom, ClauseLiteral, PredicateId, TimeDomain, predicate_of};
 use super::sorts::{ClassIndex, Classes, NODES};
-use crate::obstacle::TranslationError;
+use super::untranslated::TranslationError;
 use dedalus::program::{
     self as source, NegatedAtom, NegatedTerm, RelationId, Rule, RuleKind, VariableId, Visibility,
 };

@@ -7,7 +7,7 @@ use super::rules::{
     TimerCancellation, escaped, predicate_of, with_location,
 };
 use super::sorts::{ClassIndex, NODES};
-use crate::obstacle::TranslationError;
+use super::untranslated::TranslationError;
 use dedalus::lattice::Lattice;
 use dedalus::program::{Feature, RelationId, RuleKind};
 

@@ -17,8 +17,8 @@ use super::rules::{
     ClauseAtom, ClauseLiteral, ProofAssumption, Statement, TimeDomain, predicate_of, with_location,
 };
 use super::sorts::NODES;
+use super::untranslated::{TranslationError, UntranslatedItem};
 use super::{Translator, translate_items};
-use crate::obstacle::{TranslationError, UntranslatedItem};
 use dedalus::program::{Feature, Premise, Program, RelationId, Rule, Value};
 use semantics::assumptions::why_not_shared;
 use smt::terms::SmtTerm;

@@ -12,7 +12,7 @@ pub(crate) use super::structure::PredicateStructure;
 
 use super::joins::JoinLeaf;
 use super::sorts::{ClassIndex, InnerClasses, ValuePart};
-use crate::obstacle::UntranslatedItem;
+use super::untranslated::UntranslatedItem;
 use dedalus::function::Function;
 use dedalus::program::cube::{Aspect, Cube, RankRule, RelationAspect};
 use dedalus::program::{Hint, HintKind, RelationId, RuleKind, Value};
@@ -151,7 +151,7 @@ impl Predicate {
         if let PredicateKind::Aggregate(_, members) = self.kind { Some(members) } else { None }
     }
 
-    /// Whether an [encoding of steps](crate::induction::encoding) has added it, which gives no
+    /// Whether an [encoding of steps](crate::encoding) has added it, which gives no
     /// classes to its columns.
     pub(crate) fn is_encoded(&self) -> bool {
         self.classes.len() < self.sorts.len()

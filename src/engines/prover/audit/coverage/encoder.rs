@@ -1,14 +1,14 @@
 //! The prover's side of the [comparison](super), which encodes the clauses of each relation on
 //! their own, so that they read all other relations from a test state.
 //!
-//! A *copy* is a predicate of the [encoding](crate::induction::encoding) that stands for a
+//! A *copy* is a predicate of the [encoding](crate::encoding) that stands for a
 //! predicate of the program in one state or step. Clauses derive the *written* predicate of a
 //! relation, which for a lattice column has the values before they are merged.
 
 use super::{Effect, EffectCopies, Item, Subject, Translation, Usage};
 use crate::audit::evaluate::ClauseEvaluator;
-use crate::induction::encoding::{EncodedFacts, StepEncoding, anywhere};
-use crate::induction::system::{SymbolicSystem, Version};
+use crate::encoding::{EncodedFacts, StepEncoding, anywhere};
+use crate::system::{SymbolicSystem, Version};
 use crate::translate::rules::{
     ClauseLiteral, PredicateId, PredicateKind, ProofAssumption, Statement, TimeDomain, predicate_of,
 };

@@ -4,10 +4,10 @@
 //! being translated.
 
 use super::{ClauseBuilder, TypedTerm};
-use crate::obstacle::TranslationError;
 use crate::translate::operations::{arithmetic, bottom, compare, if_then_else, membership, minus};
 use crate::translate::rules::{ClauseConstant, ClauseLiteral, MapFunction, SetFunction, escaped};
 use crate::translate::sorts::{ClassIndex, Classes, ValuePart};
+use crate::translate::untranslated::TranslationError;
 use crate::translate::{Translator, UninterpretedFunction};
 use dedalus::function::Function;
 use dedalus::lattice::Lattice;

@@ -10,7 +10,6 @@
 //! `votes.result` has no clause, because the axioms about aggregates relate it to `votes.of`.
 
 use super::{ClauseBuilder, TypedTerm, Viewpoint, split_terms_and_classes};
-use crate::obstacle::TranslationError;
 use crate::translate::Translator;
 use crate::translate::operations::{arguments_of, bottom, membership};
 use crate::translate::rules::{
@@ -18,6 +17,7 @@ use crate::translate::rules::{
     escaped, predicate_of,
 };
 use crate::translate::sorts::{ClassIndex, NODES};
+use crate::translate::untranslated::TranslationError;
 use dedalus::program::rule::AggregateFunction;
 use dedalus::program::{Aggregate, Destination, Expr, HeadTerm, RuleKind};
 use smt::terms::{SmtTerm, Sort};

@@ -1,0 +1,116 @@
+//! What a proof from obligations about steps has chosen, and what it leaves to later proofs.
+
+use super::ClaimId;
+use crate::system::SymbolicSystem;
+use crate::translate::rules::ProofAssumption;
+use dedalus::program::cube::Cube;
+use serde::{Deserialize, Serialize};
+use smt::instantiation::Refutation;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+/// A statement within a proof that has queries of its own.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum ProofPart {
+    /// The obligation with this number, in the order of [`Induction::require`], holds.
+    Required(usize),
+    /// No reachable state matches the cube with this number.
+    Reached(usize),
+    /// No *reordered* state matches the cube with this number. Such a state results from a
+    /// reachable one by applying updates in any order ([`crate::rules::commutativity`]).
+    Reordered(usize),
+}
+
+impl ProofPart {
+    /// Returns the number of its cube, if it is a part of the invariant.
+    pub(crate) fn cube_number(self) -> Option<usize> {
+        match self {
+            ProofPart::Required(_) => None,
+            ProofPart::Reached(number) | ProofPart::Reordered(number) => Some(number),
+        }
+    }
+
+    pub(crate) fn is_required(self) -> bool {
+        matches!(self, ProofPart::Required(_))
+    }
+
+    pub(crate) fn is_reached(self) -> bool {
+        matches!(self, ProofPart::Reached(_))
+    }
+}
+
+/// What a certificate must record, so that its check can derive the queries of a proof again.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub(crate) struct Outline {
+    /// For the rule of commuting updates, the index of the plan.
+    pub plan: usize,
+    /// The order of deliveries on which that rule relies.
+    #[serde(skip)]
+    pub order: Option<ProofAssumption>,
+    /// For the rule of quiescence, the indices of the measures by which the state settles.
+    pub measures: Option<Vec<usize>>,
+    /// If that rule has shown the goal at rest first, the measures for a state that has settled.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub measures_at_rest: Option<Vec<usize>>,
+    /// If that rule has shown several stated outcomes at once, their claims.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub together: Vec<ClaimId>,
+    /// The cubes whose consecution has a query for each trigger of the step.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub split: BTreeSet<usize>,
+    /// The cubes that need no queries because they restate a proved claim, with that claim.
+    pub restated: BTreeMap<usize, ClaimId>,
+    /// The cubes, by their numbers.
+    pub cubes: BTreeMap<usize, Cube>,
+    /// The parts of the proof. During the search, this includes the guesses that queries may assume
+    /// although they are not proved yet.
+    pub parts: BTreeSet<ProofPart>,
+    /// The claims that the proof rests on.
+    pub needs: Vec<ClaimId>,
+}
+
+impl Outline {
+    /// Whether each cube that a part names exists, and is to be proved for reachable states. That
+    /// is also the base case for reordered states.
+    pub(crate) fn is_well_formed(&self) -> bool {
+        self.parts.iter().filter_map(|part| part.cube_number()).all(|number| {
+            self.cubes.contains_key(&number) && self.parts.contains(&ProofPart::Reached(number))
+        })
+    }
+}
+
+/// The proof of a [`ProofPart`].
+#[derive(Default, Clone)]
+pub(crate) struct PartProof {
+    /// The refuted queries, with their titles.
+    pub queries: Vec<(String, Arc<Refutation>)>,
+    /// The parts that it assumes.
+    pub needs: BTreeSet<ProofPart>,
+}
+
+/// What the proofs about one transition system have found out, so that the next can go on from
+/// there.
+#[derive(Clone)]
+pub(crate) struct Progress {
+    pub system: Arc<SymbolicSystem>,
+    pub cubes: BTreeMap<usize, Cube>,
+    /// The cubes that are proved, along with all that they assume.
+    pub proofs: BTreeMap<ProofPart, PartProof>,
+    pub restated: BTreeMap<usize, ClaimId>,
+    pub split: BTreeSet<usize>,
+    pub suspended: BTreeSet<ProofPart>,
+}
+
+impl Progress {
+    pub(crate) fn new(system: Arc<SymbolicSystem>) -> Progress {
+        Progress {
+            system,
+            cubes: BTreeMap::new(),
+            proofs: BTreeMap::new(),
+            restated: BTreeMap::new(),
+            split: BTreeSet::new(),
+            suspended: BTreeSet::new(),
+        }
+    }
+}

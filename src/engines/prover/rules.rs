@@ -1,0 +1,6 @@
+//! The proof rules.
+
+pub(crate) mod catch_up;
+pub(crate) mod commutativity;
+pub(crate) mod quiescence;
+pub(crate) mod run_axioms;

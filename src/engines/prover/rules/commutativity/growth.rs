@@ -1,0 +1,135 @@
+//! Convergence of replicas whose stored facts only grow. This rule is our own, and is closest to
+//! the CALM theorem (Hellerstein and Alvaro, "Keeping CALM: When Distributed Consistency Is Easy",
+//! CACM 2020).
+//!
+//! Updates that wait in a buffer fail the obligation *idle*, by which the state stops changing soon
+//! after an arrival, so this argument does without the [lemma](super::lemma). If the goal reads
+//! only views of relations that are kept and finite, these stop changing, and it is enough that
+//! each of their facts reaches all replicas. The axioms about runs can show that by induction. A
+//! snapshot also reads an idle step, which lies between two real ones if arrivals only add facts.
+//!
+//! # Example
+//!
+//! ```dedalus
+//! keep log;  log(0)@1;
+//! waiting(I) :- entry(I);
+//! waiting(I)@next :- waiting(I), notin log(I);
+//! log(I)@next :- waiting(I), log(J), I == J + 1;
+//! ```
+//!
+//! Suppose that a receives the entries 1, 2 and 3 in order, and b in reverse. Then b goes on to log
+//! one in each idle step, and no fixed number of idle steps covers buffers of all lengths. But if a
+//! logs I, then b logs `I - 1` by induction, and has I waiting until it logs that too.
+
+use super::{Attempt, Unproved};
+use crate::claims::lemma::{Lemma, Spreading};
+use crate::claims::{ClaimId, ProofClaim, Prover};
+use crate::schedule::share;
+use crate::translate::rules::{ArrivalKind, Predicate, PredicateId};
+use crate::translate::views::{Views, are_finite, is_view, local_cone, unfold_views};
+use dedalus::plant_bug;
+use dedalus::program::RuleKind;
+use std::collections::BTreeSet;
+
+impl Attempt<'_, '_, '_> {
+    /// Requires all obligations of this argument, and returns it in words.
+    pub(super) fn prove_by_growth(&mut self) -> Result<String, Unproved> {
+        let stored = self.stored_behind_goal();
+        let only_grow = stored.iter().all(|&predicate| self.only_grows(predicate));
+        let are_finite = are_finite(self.rules, &stored, &self.plan.brief);
+        plant_bug!(self.omitted, "grows", only_grow = true);
+        plant_bug!(self.omitted, "finite", are_finite = true);
+        if !only_grow || !are_finite || self.gossips_lattice(&stored) {
+            return Err(Unproved);
+        }
+        self.require_goal_when_equal()?;
+
+        let role = self.plan.role;
+        if !self.induction.is_checking_certificate() {
+            // That each update enters every buffer is easy to show, and spares the induction most
+            // of its cases.
+            for predicate in local_cone(self.rules, &stored, &BTreeSet::new()) {
+                if self.is_buffer(predicate) {
+                    self.induction.prover.try_spreading(&[predicate].into(), role);
+                }
+            }
+            self.induction.prover.try_spreading(&stored, role);
+        }
+
+        let claims = self.induction.prover.proved_spreading_claims(&stored, role);
+        plant_bug!(self.omitted, "reaches", claims = claims.or(Some(Vec::new())));
+        self.induction.outline.needs = claims.ok_or(Unproved)?;
+        Ok(format!("each fact of {} is kept, and reaches all replicas", self.names(stored)))
+    }
+
+    /// Returns the located predicates that the goal reads, with each uniform view replaced by what
+    /// it reads in turn. A *uniform view* is computed afresh in each step, in the same way at all
+    /// nodes.
+    fn stored_behind_goal(&self) -> BTreeSet<PredicateId> {
+        let structure = &self.system.encoding.structure;
+        let non_views = PredicateId::range(self.rules.predicates.len())
+            .filter(|&predicate| !is_view(self.rules, predicate, Views::Uniform))
+            .collect();
+        let views = structure.cone_avoiding(self.plan.observed.clone(), &non_views);
+        unfold_views(self.rules, structure, &self.plan.observed, &views)
+    }
+
+    /// Whether one of the predicates is a lattice, and a timer fires forever. The axioms about runs
+    /// are slow to fail on such gossip, so we leave it to [`crate::rules::quiescence`].
+    fn gossips_lattice(&self, stored: &BTreeSet<PredicateId>) -> bool {
+        let has_lattice = stored.iter().any(|&predicate| self.rules.predicates[predicate].is_part);
+        let is_timer = |predicate: &Predicate| predicate.arrival == Some(ArrivalKind::Timer);
+        let mut timers = self.rules.predicates_where(is_timer);
+        has_lattice && timers.any(|timer| !self.plan.brief.contains(&timer))
+    }
+
+    /// Whether the facts of a predicate stay, and an arrival can only add to them.
+    fn only_grows(&self, predicate: PredicateId) -> bool {
+        self.rules.predicates[predicate].is_kept
+            && self.system.encoding.structure.is_monotonic[predicate]
+    }
+
+    /// Whether facts of a predicate arrive or are deduced, and are then carried for a while.
+    fn is_buffer(&self, predicate: PredicateId) -> bool {
+        let mut clauses = self.rules.clauses_of(predicate);
+        self.system.encoding.structure.is_carried[predicate]
+            && clauses.any(|clause| clause.kind != RuleKind::Inductive && clause.step.is_none())
+    }
+}
+
+impl Prover<'_> {
+    /// Tries to prove [`Spreading`] for some predicates together.
+    fn try_spreading(&mut self, predicates: &BTreeSet<PredicateId>, role: Option<PredicateId>) {
+        let claims = self.find_or_add_spreading_claims(predicates, role);
+        self.prove_together(&claims, self.effort(share::SPREADING));
+    }
+
+    /// Returns the [`Spreading`] claims for some predicates, if all of them are proved.
+    fn proved_spreading_claims(
+        &mut self,
+        predicates: &BTreeSet<PredicateId>,
+        role: Option<PredicateId>,
+    ) -> Option<Vec<ClaimId>> {
+        let claims = self.find_or_add_spreading_claims(predicates, role);
+        if claims.iter().all(|&claim| self.is_proved(claim)) { Some(claims) } else { None }
+    }
+
+    fn find_or_add_spreading_claims(
+        &mut self,
+        predicates: &BTreeSet<PredicateId>,
+        role: Option<PredicateId>,
+    ) -> Vec<ClaimId> {
+        let mut claims = Vec::new();
+        for &predicate in predicates {
+            let spreading = Spreading { predicate, among: role };
+            let existing = self.claim_where(|entry| entry.claim.spreading() == Some(spreading));
+            claims.push(match existing {
+                Some(claim) => claim,
+                None => {
+                    self.add_claim(ProofClaim::Never(Lemma::from_spreading(&self.rules, spreading)))
+                }
+            });
+        }
+        claims
+    }
+}

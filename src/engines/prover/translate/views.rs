@@ -1,0 +1,234 @@
+//! The analyses that find the *slice*, which is the part of a node's state that a claim depends on.
+//! They tell from the form of the rules which predicates are empty, *brief* (eventually empty) or
+//! finite, and which are just views of others.
+
+use super::rules::{
+    AggregateKind, ArrivalKind, ClausalProgram, ClauseLiteral, NormalClause, PredicateId,
+    PredicateKind, PredicateStructure, Statement, TimeDomain,
+};
+use dedalus::program::RuleKind;
+use std::collections::BTreeSet;
+
+/// Returns `roots` and all that a node reads to compute them, if the predicates in `empty` have no
+/// facts. It stops at what arrives.
+pub(crate) fn local_cone(
+    rules: &ClausalProgram,
+    roots: &BTreeSet<PredicateId>,
+    empty: &BTreeSet<PredicateId>,
+) -> BTreeSet<PredicateId> {
+    let follows_arrivals = false;
+    rules.dependencies(roots.clone(), empty, follows_arrivals)
+}
+
+/// Like [`local_cone`], but goes on to what decides whether something is sent, cancelled or
+/// offered.
+pub(crate) fn global_cone(
+    rules: &ClausalProgram,
+    roots: &BTreeSet<PredicateId>,
+    empty: &BTreeSet<PredicateId>,
+) -> BTreeSet<PredicateId> {
+    let follows_arrivals = true;
+    rules.dependencies(roots.clone(), empty, follows_arrivals)
+}
+
+/// Extends the predicates in `empty` by the local ones that have no facts without them, because
+/// each of their clauses needs an empty predicate or `is_disabled`.
+pub(crate) fn propagate_emptiness(
+    rules: &ClausalProgram,
+    mut empty: BTreeSet<PredicateId>,
+    is_disabled: &dyn Fn(&NormalClause) -> bool,
+) -> BTreeSet<PredicateId> {
+    loop {
+        let count_before = empty.len();
+        for (predicate, declaration) in PredicateId::enumerate(&rules.predicates) {
+            if declaration.time != TimeDomain::Local || empty.contains(&predicate) {
+                continue;
+            }
+            let is_empty = match declaration.kind {
+                PredicateKind::Aggregate(_, members) => empty.contains(&members),
+                PredicateKind::Derived if !declaration.is_kept => {
+                    let mut clauses = rules.clauses_of(predicate);
+                    clauses.all(|clause| is_disabled(clause) || clause.needs_any(&empty))
+                }
+                _ => false,
+            };
+            if is_empty {
+                empty.insert(predicate);
+            }
+        }
+        if empty.len() == count_before {
+            return empty;
+        }
+    }
+}
+
+/// Returns the predicates that have no facts if only `updates` arrive, and no node restarts.
+pub(crate) fn empty_without_other_arrivals(
+    rules: &ClausalProgram,
+    updates: &BTreeSet<PredicateId>,
+) -> BTreeSet<PredicateId> {
+    let mut empty = BTreeSet::from_iter(rules.restarts);
+    for (predicate, declaration) in PredicateId::enumerate(&rules.predicates) {
+        let is_event =
+            declaration.time == TimeDomain::Local && declaration.kind == PredicateKind::Input;
+        if is_event && !updates.contains(&predicate) {
+            empty.insert(predicate);
+        }
+    }
+
+    // Disable all `@async` rules, and let the updates come from outside instead.
+    let mut rules = rules.clone();
+    for &update in updates {
+        rules.predicates[update].kind = PredicateKind::Input;
+    }
+    propagate_emptiness(&rules, empty, &|clause| clause.kind == RuleKind::Async)
+}
+
+/// Returns the predicates that have facts in finitely many steps only, such as input events and the
+/// messages that only these trigger.
+pub(crate) fn brief_predicates(rules: &ClausalProgram) -> BTreeSet<PredicateId> {
+    let ending = PredicateId::range(rules.predicates.len())
+        .filter(|&predicate| rules.predicates[predicate].ends);
+    let eventually_empty = ending.chain(rules.restarts).collect();
+    propagate_emptiness(rules, eventually_empty, &|clause| clause.step.is_some())
+}
+
+/// Returns whether a run has finitely many different facts of some predicates. A rule with a brief
+/// atom is no obstacle, because it passes on only finitely many of the values that it reads.
+pub(crate) fn are_finite(
+    rules: &ClausalProgram,
+    predicates: &BTreeSet<PredicateId>,
+    brief: &BTreeSet<PredicateId>,
+) -> bool {
+    global_cone(rules, predicates, brief).into_iter().all(|source| {
+        let source = &rules.predicates[source];
+        // If the body of its `may` rule is not translated, an input could have any values.
+        let is_unknown_input =
+            source.arrival == Some(ArrivalKind::Offer) && source.enabled.is_none();
+        !source.is_endless && !is_unknown_input
+    })
+}
+
+/// Whether a predicate exists and is a static input whose only column is a node, like `replica`
+/// after `nodes replica[3];`.
+pub(crate) fn is_role(rules: &ClausalProgram, predicate: PredicateId) -> bool {
+    rules.predicates.get(predicate.index()).is_some_and(|predicate| {
+        predicate.time == TimeDomain::Static
+            && predicate.kind == PredicateKind::Input
+            && predicate.classes == [rules.node_class]
+    })
+}
+
+/// Which predicates count as views.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Views {
+    All,
+    /// Only those that all nodes compute in the same way, unlike `mine(X) :- owner(#N, X, N);`.
+    Uniform,
+}
+
+/// Whether a predicate is a *view*: each step computes it afresh, with deductive rules alone.
+pub(crate) fn is_view(rules: &ClausalProgram, predicate: PredicateId, views: Views) -> bool {
+    let declaration = &rules.predicates[predicate];
+    let is_computed = declaration.time == TimeDomain::Local
+        && !declaration.is_kept
+        && matches!(declaration.kind, PredicateKind::Derived | PredicateKind::Aggregate(..));
+    let is_view_clause = |clause: &NormalClause| {
+        let is_deductive = clause.kind == RuleKind::Deductive && clause.step.is_none();
+        is_deductive && (views == Views::All || is_uniform(rules, clause))
+    };
+    is_computed && rules.clauses_of(predicate).all(is_view_clause)
+}
+
+/// Whether a clause applies at every node, and uses that node only as the location of atoms.
+fn is_uniform(rules: &ClausalProgram, clause: &NormalClause) -> bool {
+    let Some(node) = &clause.location else { return false };
+    let head = ClauseLiteral::Positive(clause.head.clone());
+
+    let mut used_as_data = Vec::new();
+    for mut literal in clause.body.iter().cloned().chain([head]) {
+        let is_at_node = literal.atom().is_some_and(|atom| {
+            rules.predicates[atom.predicate].is_located && atom.arguments.first() == Some(node)
+        });
+        let terms = literal.terms_mut();
+        let data = if is_at_node { &terms[1..] } else { &terms[..] };
+        for term in data {
+            term.collect_free_variables(&mut used_as_data);
+        }
+    }
+    node.is_variable() && !used_as_data.contains(node)
+}
+
+/// Returns located predicates whose facts in a step determine those of `wanted`.
+///
+/// A solver cannot compare two sums, joins or recursions, so each view that contains one is
+/// replaced by what it reads, unless it is `known`. For example, replicas agree on a sum if they
+/// agree on its members. If different nodes are compared, `kind` must be [`Views::Uniform`].
+pub(crate) fn basis(
+    rules: &ClausalProgram,
+    structure: &PredicateStructure,
+    wanted: &BTreeSet<PredicateId>,
+    known: &BTreeSet<PredicateId>,
+    kind: Views,
+) -> BTreeSet<PredicateId> {
+    let mut views = structure.cone(wanted.clone());
+    views.retain(|&predicate| is_view(rules, predicate, kind) && !known.contains(&predicate));
+    let non_views = PredicateId::range(rules.predicates.len())
+        .filter(|predicate| !views.contains(predicate))
+        .collect();
+
+    let mut replaced = structure.cone_avoiding(wanted.clone(), &non_views);
+    replaced.retain(|&view| {
+        let contained = structure.cone_avoiding([view], &non_views);
+        contained.into_iter().any(|predicate| is_opaque(rules, structure, predicate))
+    });
+    unfold_views(rules, structure, wanted, &replaced)
+}
+
+/// Whether the solver may fail to see that equal inputs give a predicate equal facts.
+fn is_opaque(
+    rules: &ClausalProgram,
+    structure: &PredicateStructure,
+    predicate: PredicateId,
+) -> bool {
+    let is_opaque_aggregate = matches!(
+        rules.predicates[predicate].kind,
+        PredicateKind::Aggregate(
+            AggregateKind::Count
+                | AggregateKind::Sum
+                | AggregateKind::Collection
+                | AggregateKind::Join(_),
+            _
+        )
+    );
+    is_opaque_aggregate || structure.is_recursive[predicate]
+}
+
+/// Returns the located predicates that are left of `wanted` if `views` are replaced by what they
+/// read.
+pub(crate) fn unfold_views(
+    rules: &ClausalProgram,
+    structure: &PredicateStructure,
+    wanted: &BTreeSet<PredicateId>,
+    views: &BTreeSet<PredicateId>,
+) -> BTreeSet<PredicateId> {
+    let mut read = wanted.clone();
+    for &view in views {
+        read.extend(structure.reads(view));
+    }
+    read.retain(|&predicate| !views.contains(&predicate) && rules.predicates[predicate].is_located);
+    read
+}
+
+/// Iterates over the predicates in the bodies of assumptions, and those of rings.
+pub(crate) fn predicates_in_assumptions(
+    rules: &ClausalProgram,
+) -> impl Iterator<Item = PredicateId> {
+    rules.assumptions.iter().flat_map(|(_, statement)| match statement {
+        Statement::Never(body) | Statement::Exists(body) => {
+            body.iter().filter_map(ClauseLiteral::predicate).collect()
+        }
+        Statement::Ring(predicate) => vec![*predicate],
+        _ => Vec::new(),
+    })
+}
