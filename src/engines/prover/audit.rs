@@ -45,10 +45,11 @@ mod transitions;
 
 pub use schemas::check_run;
 
-use crate::claims::Prover;
+use crate::context::{Context, ProofTask};
 use crate::instances::trace::RandomRun;
 use crate::instances::{GeneratedInstance, InstanceGenerator};
-use crate::{ProofLimits, ProofTask};
+use crate::rations::ProofLimits;
+use crate::rules::catch_up::can_compare_runs;
 use dedalus::program::rule::BinaryOperator;
 use dedalus::program::{
     DeliveryOrder, Expr, Fact, InitialFact, Program, Property, RelationId, Value, When,
@@ -60,7 +61,6 @@ use semantics::budget::Budget;
 use semantics::snapshot::contradicts;
 use side_conditions::SideCondition;
 use smt::ground::with_fresh_context;
-use smt::terms::Theory;
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use transitions::TransitionChecker;
@@ -130,28 +130,27 @@ pub fn audit_proof(
         return examine(task, None, budget);
     }
     with_fresh_context(|| {
-        let theory = Theory::read(task.theory);
-        let prover = Prover::new(task, &theory, ProofLimits::FIRST, budget);
-        examine(task, Some(&prover), budget)
+        let context = Context::new(task, ProofLimits::FIRST, budget);
+        examine(task, Some(&context), budget)
     })
 }
 
-/// Like [`audit_proof`], with the prover whose translation the proof uses.
+/// Like [`audit_proof`], with the translation that the proof uses.
 fn examine(
     task: ProofTask<'_>,
-    prover: Option<&Prover<'_>>,
+    context: Option<&Context<'_>>,
     budget: &Budget,
 ) -> Result<Audit, String> {
-    let conditions = side_conditions::assumed_by(task, prover);
-    let translation = prover.map(|prover| Translation {
-        prover,
-        transitions: TransitionChecker::new(task.program, &prover.rules),
+    let conditions = side_conditions::assumed_by(task, context);
+    let translation = context.map(|context| Translation {
+        context,
+        transitions: TransitionChecker::new(task.program, &context.rules),
     });
-    let generator = match prover {
-        Some(prover) => InstanceGenerator::with_rules(task.program, &prover.rules),
+    let generator = match context {
+        Some(context) => InstanceGenerator::with_rules(task.program, &context.rules),
         None => InstanceGenerator::new(task.program),
     };
-    let work = if prover.is_some() { PROOF_EVALUATION_WORK } else { THEOREM_EVALUATION_WORK };
+    let work = if context.is_some() { PROOF_EVALUATION_WORK } else { THEOREM_EVALUATION_WORK };
     let mut auditor = Auditor {
         task,
         conditions,
@@ -165,7 +164,7 @@ fn examine(
     let simulated = auditor.check_varied_instances()?;
     let mut audit = Audit { instances: simulated.len(), ..Audit::default() };
     if let Some(translation) = &translation {
-        auditor.check_laws(translation.prover, &simulated)?;
+        auditor.check_laws(translation.context, &simulated)?;
         audit.unexamined = auditor.check_rare_behavior(translation, &simulated)?;
     }
     audit.is_cut_short = auditor.run_budget.check().is_err() || auditor.budget.check().is_err();
@@ -181,7 +180,7 @@ fn examine(
 
 /// The program as the solver sees it: as the clauses of a prover, and as a transition system.
 struct Translation<'t> {
-    prover: &'t Prover<'t>,
+    context: &'t Context<'t>,
     transitions: TransitionChecker,
 }
 
@@ -229,14 +228,14 @@ impl Auditor<'_> {
     /// Checks the laws of catch-up on the runs in which the most messages arrive early.
     fn check_laws(
         &self,
-        prover: &Prover<'_>,
+        context: &Context<'_>,
         simulated: &[SimulatedInstance],
     ) -> Result<(), String> {
-        if !self.task.outcome || !prover.can_compare_runs() {
+        if !self.task.outcome || !can_compare_runs(context) {
             return Ok(());
         }
 
-        let checker = laws::LawChecker::new(prover);
+        let checker = laws::LawChecker::new(context);
         let runs = simulated
             .iter()
             .flat_map(|instance| instance.traces.iter().map(|trace| (&instance.program, trace)));
@@ -258,11 +257,11 @@ impl Auditor<'_> {
         translation: &Translation<'_>,
         simulated: &[SimulatedInstance],
     ) -> Result<BTreeSet<Span>, String> {
-        let Translation { prover, transitions } = translation;
-        let evaluator = ClauseEvaluator { program: self.task.program, rules: &prover.rules };
+        let Translation { context, transitions } = translation;
+        let evaluator = ClauseEvaluator { program: self.task.program, rules: &context.rules };
         let coverage = coverage::examine(evaluator, &transitions.system, simulated, self.budget)?;
 
-        if let Some(offer) = clauses::unstable_offer(&prover.rules, &prover.structure) {
+        if let Some(offer) = clauses::unstable_offer(&context.rules, &context.structure) {
             let name = &self.task.program.relation(offer).name;
             return Err(format!("it assumed that no input can disable `{name}`"));
         }
@@ -328,13 +327,15 @@ impl Auditor<'_> {
             }
         }
 
-        if let Some(Translation { prover, transitions }) = self.translation {
+        if let Some(Translation { context, transitions }) = self.translation {
             for trace in traces {
-                let mistake =
-                    clauses::find_mistranslation(instance, &prover.rules, &prover.structure, trace)
-                        .or_else(|| {
-                            transitions.find_mistranslation(instance, trace, MAX_TRANSITIONS)
-                        });
+                let mistake = clauses::find_mistranslation(
+                    instance,
+                    &context.rules,
+                    &context.structure,
+                    trace,
+                )
+                .or_else(|| transitions.find_mistranslation(instance, trace, MAX_TRANSITIONS));
                 if let Some(what) = mistake {
                     return Some(format!("it assumed that its axioms describe {what}"));
                 }

@@ -18,13 +18,16 @@ pub mod version;
 
 pub use check::read;
 
-use crate::ProofBasis;
 use crate::claims::confluence::ConfluenceClaim;
 use crate::claims::lemma::Lemma;
 use crate::claims::outline::Outline;
 use crate::claims::strengthen::{StrengthenedFrom, Strengthening};
-use crate::claims::{ClaimEntry, ClaimEvidence, ClaimId, ProofClaim, Prover};
+use crate::claims::{ClaimEntry, ClaimEvidence, ClaimId, Ledger, ProofClaim, RuleName};
+use crate::rule::Rule;
+use crate::rules;
+use crate::support::ProofBasis;
 use crate::translate::rules::PredicateId;
+use classifier::proof_rule::ProofRule;
 use dedalus::program::cube::Cube;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -103,13 +106,13 @@ impl Header {
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 enum Origin {
-    /// The property or hint to which [`Prover::new`] gives the number of the claim.
+    /// The property or hint to which [`Ledger::new`] gives the number of the claim.
     Property,
     /// A [strengthened goal](StrengthenedFrom): the goal, whether the mode is exact, and the index.
     Stronger(ClaimId, bool, usize),
     /// The lemma that forbids this body.
     Guess(Cube),
-    /// The predicate and the role of a [`Spreading`](crate::claims::Spreading).
+    /// The predicate and the role of a [`Spreading`](crate::claims::lemma::Spreading).
     Spreads(PredicateId, Option<PredicateId>),
     Invariant(Cube),
     Confluence(ConfluenceClaim),
@@ -136,7 +139,7 @@ impl Origin {
     }
 }
 
-/// How a claim is proved.
+/// How a claim is proved. The standard rules have the spellings of the first format.
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 enum Method {
@@ -148,53 +151,69 @@ enum Method {
     Argument(Vec<ClaimId>),
     /// By obligations about steps, whose queries follow from this outline.
     Steps(Box<Outline>),
+    /// By the obligations that the rule with this name derives from this outline.
+    Rule(String, Box<Outline>),
 }
 
 impl Method {
-    fn new(evidence: &ClaimEvidence) -> Method {
-        match evidence {
-            ClaimEvidence::Query(_) => Method::Query,
-            ClaimEvidence::CatchUp(_) => Method::CatchUp,
-            ClaimEvidence::Argument { premises, .. } => Method::Argument(premises.clone()),
-            ClaimEvidence::Steps(outline, _) => Method::Steps(outline.clone()),
+    fn new(ClaimEvidence { rule, outline, .. }: &ClaimEvidence) -> Method {
+        match rule {
+            RuleName::Standard(ProofRule::RunAxioms) => Method::Query,
+            RuleName::Standard(ProofRule::CatchUp) => Method::CatchUp,
+            _ if rule.is_argument() => Method::Argument(outline.needs.clone()),
+            RuleName::Standard(_) => Method::Steps(outline.clone().into()),
+            RuleName::Own { name, .. } => Method::Rule(name.to_string(), outline.clone().into()),
         }
+    }
+
+    /// Returns the rule by which it proves a claim, unless there is no such rule.
+    fn rule(&self, ledger: &Ledger<'_>, claim: ClaimId) -> Option<Box<dyn Rule>> {
+        let mut rules = rules::all().into_iter();
+        let standard = match self {
+            Method::Query => ProofRule::RunAxioms,
+            Method::CatchUp => ProofRule::CatchUp,
+            Method::Steps(_) if ledger.forbidden_cube(claim).is_some() => ProofRule::Induction,
+            Method::Steps(outline) if outline.measures.is_some() => ProofRule::Quiescence,
+            Method::Steps(_) => ProofRule::CommutingUpdates,
+            Method::Argument(_) => return None,
+            Method::Rule(wanted, _) => {
+                return rules.find(
+                    |rule| matches!(rule.name(), RuleName::Own { name, .. } if name == wanted),
+                );
+            }
+        };
+        rules.find(|rule| rule.name().is(standard))
     }
 }
 
-impl Prover<'_> {
-    /// Returns the certificate for some proved claims, which must include all that they use.
-    pub(crate) fn certificate(&self, claims: &BTreeSet<ClaimId>) -> String {
-        let attempt = Header::Attempt { confluence: self.task.outcome };
-        let mut text = format!("\n{}", attempt.to_line());
-        for &number in claims {
-            let entry = &self.entries[number];
-            let evidence =
-                entry.evidence.as_ref().expect("internal error: a claim without a proof");
-            let header =
-                Header::Claim { number, origin: Origin::new(entry), method: Method::new(evidence) };
+/// Returns the certificate for some proved claims, which must include all that they use.
+pub(crate) fn write(ledger: &Ledger<'_>, claims: &BTreeSet<ClaimId>) -> String {
+    let attempt = Header::Attempt { confluence: ledger.context.task.outcome };
+    let mut text = format!("\n{}", attempt.to_line());
+    for &number in claims {
+        let entry = &ledger[number];
+        let evidence = entry.proof();
+        let header =
+            Header::Claim { number, origin: Origin::new(entry), method: Method::new(evidence) };
 
-            let _ = writeln!(text, "\n; ==== Claim {number}: {}", one_line(&self.describe(number)));
-            text.push_str(&header.to_line());
-            write_queries(&mut text, evidence);
-        }
-        text
+        let _ = writeln!(text, "\n; ==== Claim {number}: {}", one_line(&ledger.describe(number)));
+        text.push_str(&header.to_line());
+        write_queries(&mut text, evidence);
     }
+    text
 }
 
 fn write_queries(text: &mut String, evidence: &ClaimEvidence) {
-    match evidence {
-        ClaimEvidence::Query(refutation) => {
-            let _ = writeln!(text, "{}(reset)", refutation.script());
+    if let Some(reason) = &evidence.reason
+        && evidence.rule.is_argument()
+    {
+        let _ = writeln!(text, "; No query: {reason}.");
+    }
+    for (title, refutation) in &evidence.queries {
+        if !title.is_empty() {
+            let _ = writeln!(text, "; ---- {}", one_line(title));
         }
-        ClaimEvidence::Argument { reason, .. } => {
-            let _ = writeln!(text, "; No query: {reason}.");
-        }
-        ClaimEvidence::CatchUp(queries) | ClaimEvidence::Steps(_, queries) => {
-            for (title, refutation) in queries {
-                let _ = writeln!(text, "; ---- {}", one_line(title));
-                let _ = writeln!(text, "{}(reset)", refutation.script());
-            }
-        }
+        let _ = writeln!(text, "{}(reset)", refutation.script());
     }
 }
 

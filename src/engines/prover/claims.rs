@@ -1,49 +1,40 @@
-//! The state of a proof attempt: its claims, and which of them are proved.
+//! The *ledger* of an attempt: its claims, and which of them are proved.
 //!
 //! A *claim* is a statement about all runs of all instances. It can be a property or a lemma of the
 //! program, a guess, or a step toward confluence. A *hint* is a lemma of the program with a word
 //! such as `earlier` or `kept`, which only proofs read (semantics §1, *Lemmas*).
 //!
-//! [`query`] turns a claim into axioms that the solver must refute, and [`portfolio`] picks subsets
-//! of them that may be easier. [`strengthen`] derives further claims from a property.
+//! [`lemma`], [`invariants`] and [`confluence`] have the kinds of claims, and [`strengthen`] derives
+//! further ones from a property. Rules pass their results to each other only through the ledger.
 
 pub(crate) mod confluence;
+pub(crate) mod invariants;
 pub(crate) mod lemma;
 pub(crate) mod outline;
 pub(crate) mod strengthen;
 
-use crate::axioms::RunSetting;
-use crate::cubes::{self, NumericFacts};
-use crate::guess::samples::{self, RefutedClaims, SampleSet, SampledStep};
-use crate::induction::OrderedLemma;
-use crate::rules::catch_up::FailedQuery;
-use crate::rules::run_axioms::query::QueryExtent;
-use crate::schedule::{Allowance, Route, SMALL_MODEL, share};
-use crate::translate::rules::{
-    ClausalProgram, ClauseLiteral, PredicateId, PredicateStructure, predicate_of,
-};
-use crate::translate::translate;
-use crate::translate::views::brief_predicates;
-use crate::{CandidateCounterexample, ProofLimits, ProofTask};
+use crate::context::Context;
+use crate::counterexample::CandidateCounterexample;
+use crate::cubes;
+use crate::translate::rules::{ClausalProgram, ClauseLiteral, PredicateId, predicate_of};
+use classifier::proof_rule::ProofRule;
 use confluence::ConfluenceClaim;
 use dedalus::plant_bug;
 use dedalus::program::cube::{Cube, RelationAspect};
-use dedalus::program::{Feature, HintKind, Promise, Property, PropertyKind};
+use dedalus::program::{HintKind, Promise, Property, PropertyKind};
+use invariants::OrderedLemma;
+use itertools::Itertools as _;
 use lemma::{Lemma, Spreading};
 use outline::{Outline, Progress};
-use semantics::budget::Budget;
-use smt::instantiation::{
-    PartialModel, PortfolioEntry, QueryLimits, QueryResult, Refutation, SmallModel, Stride, refute,
-    small_model,
-};
-use smt::terms::{Axiom, AxiomSource, FunctionSymbol, Theory};
-use std::collections::{BTreeMap, BTreeSet};
-use std::rc::Rc;
+use smt::instantiation::{PartialModel, QueryLimits, Refutation};
+use smt::terms::AxiomSource;
+use std::collections::BTreeMap;
+use std::ops::{Index, IndexMut};
 use std::sync::Arc;
 use strengthen::StrengthenedFrom;
 
 dedalus::define_id! {
-    /// An index into [`Prover::entries`].
+    /// An index into the [`Ledger`].
     pub struct ClaimId;
 }
 
@@ -54,7 +45,7 @@ impl std::fmt::Display for ClaimId {
 }
 
 /// A statement about all runs of all instances.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, PartialEq)]
 pub(crate) enum ProofClaim {
     /// A body has no match.
     Never(Lemma),
@@ -121,18 +112,64 @@ impl ProofClaim {
     }
 }
 
+/// Identifies a [proof rule](crate::rule::Rule), in certificates and in answers.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum RuleName {
+    /// A rule that answers cite by name, and that the schedule and the [support](crate::support)
+    /// know in detail.
+    Standard(ProofRule),
+    /// A rule that only its own file knows. `reason` tells the user why its claims hold.
+    #[allow(dead_code, reason = "a rule starts like this, and today all are standard")]
+    Own { name: &'static str, reason: &'static str },
+}
+
+impl RuleName {
+    pub(crate) fn text(self) -> &'static str {
+        match self {
+            RuleName::Standard(rule) => rule.name(),
+            RuleName::Own { name, .. } => name,
+        }
+    }
+
+    /// Returns the rule that the `basis` of an answer cites for it.
+    pub(crate) fn cited(self) -> ProofRule {
+        if let RuleName::Standard(rule) = self { rule } else { ProofRule::RunAxioms }
+    }
+
+    pub(crate) fn is(self, rule: ProofRule) -> bool {
+        self == RuleName::Standard(rule)
+    }
+
+    /// Whether it stands for an [argument](crate::confluence::arguments), which needs no query.
+    pub(crate) fn is_argument(self) -> bool {
+        self.is(ProofRule::TemporalPolarity) || self.is(ProofRule::Dependencies)
+    }
+}
+
+/// Refuted obligations, with their titles.
+pub(crate) type Refutations = Vec<(String, Arc<Refutation>)>;
+
 /// Why a claim is true.
-#[derive(Debug)]
-pub(crate) enum ClaimEvidence {
-    /// The axioms about runs contradict a violation of it.
-    Query(Box<Refutation>),
-    /// The obligations of [catch-up](crate::rules::catch_up) are refuted. Each comes with its title.
-    CatchUp(Vec<(String, Arc<Refutation>)>),
-    /// It follows from other claims without a query.
-    Argument { reason: &'static str, premises: Vec<ClaimId> },
-    /// A proof from obligations about a few steps, with a title and a refuted query for each of
-    /// them.
-    Steps(Box<Outline>, Vec<(String, Arc<Refutation>)>),
+#[derive(Debug, Clone)]
+pub(crate) struct ClaimEvidence {
+    pub rule: RuleName,
+    /// What the rule has chosen, from which its obligations follow.
+    pub outline: Outline,
+    pub queries: Refutations,
+    /// The proof in a few words, if there is anything to say.
+    pub reason: Option<String>,
+}
+
+impl ClaimEvidence {
+    /// Returns a proof by a standard rule that has nothing to choose.
+    pub(crate) fn new(rule: ProofRule, queries: Refutations) -> Self {
+        ClaimEvidence {
+            rule: RuleName::Standard(rule),
+            outline: Outline::default(),
+            queries,
+            reason: None,
+        }
+    }
 }
 
 /// Iterates over the claims that a refutation uses, in full or as induction hypotheses.
@@ -164,19 +201,18 @@ pub(crate) struct ClaimEntry {
     /// only once they are proved.
     pub prerequisites: Vec<ClaimId>,
     pub last_query: LastQuery,
-    /// Whether a proof from updates that commute might still succeed.
-    pub should_try_commuting: bool,
-    /// The most work that a proof by quiescence has been allowed so far.
-    pub quiescence_work: u64,
-    /// If a proof by commutation or quiescence has succeeded, its summary for the user.
-    pub reason: Option<String>,
     /// The counterexample to an obligation about steps, if a proof has ended with one.
     pub counterexample: Option<CandidateCounterexample>,
-    /// That obligation, if it is one of catch-up whose counterexample is not yet small.
-    pub failed_query: Option<FailedQuery>,
 }
 
-/// The latest query that tried to prove a claim from the axioms about runs.
+impl ClaimEntry {
+    /// Returns the evidence of a claim that is known to be proved.
+    pub(crate) fn proof(&self) -> &ClaimEvidence {
+        self.evidence.as_ref().expect("internal error: a claim without a proof")
+    }
+}
+
+/// The latest query about a claim, by the axioms about runs or by catch-up.
 #[derive(Debug, Default)]
 pub(crate) struct LastQuery {
     /// The work that it was allowed.
@@ -188,130 +224,67 @@ pub(crate) struct LastQuery {
     /// The hypotheses of that query, and its limit on the cost of instances.
     pub hypotheses: Vec<ClaimId>,
     pub max_cost: Option<u32>,
+    /// For catch-up, the title of that query, until its counterexample has been made small.
+    pub title: Option<String>,
 }
 
-/// One attempt at a task. Each proof method adds its own `impl` block.
-pub(crate) struct Prover<'p> {
-    pub task: ProofTask<'p>,
-    pub theory: &'p Theory,
-    pub limits: ProofLimits,
-    /// Only [`crate::schedule::Scheduled::within`] changes this.
-    pub allowance: Allowance,
-    /// What is left of [`ProofLimits::commuting`].
-    pub commuting_work: u64,
-    /// Whether lemmas about runs have been guessed, so that no work needs to be saved for them.
-    pub has_guessed: bool,
-    /// Whether [`ProofLimits::total`] has cut the schedule short.
-    pub has_run_out: bool,
-    /// Whether arguments may use temporal polarity. It is off while they are being replaced.
-    pub uses_polarity: bool,
-    /// The sources of the axioms that catch-up must do without during that time.
-    pub withheld: BTreeSet<AxiomSource>,
-    pub budget: &'p Budget,
-    pub rules: ClausalProgram,
-    pub structure: PredicateStructure,
+/// The claims of an attempt, and what is known about them. A [`ClaimId`] indexes it.
+pub(crate) struct Ledger<'p> {
+    pub context: &'p Context<'p>,
     /// All claims so far, beginning with the properties and the hints of the program.
     pub entries: Vec<ClaimEntry>,
     /// The lemmas about states and about static relations, in the order of the source.
     pub lemmas: Vec<OrderedLemma>,
-    /// How far the route has come.
-    pub route: Route,
     /// What is known about each transition system, by the tables that it was built for.
     pub progress: BTreeMap<Vec<RelationAspect>, Progress>,
-    /// The cache of `routine_invariants`.
-    pub routine: Option<Rc<[Cube]>>,
-    // The caches of `sampled_states`.
-    training_states: Option<Rc<[NumericFacts]>>,
-    held_out_states: Option<Rc<[NumericFacts]>>,
-    /// The work for each of these two sets.
-    sampling_work: u64,
-    /// The cache of `sampled_steps`.
-    steps: Option<Vec<Rc<SampledStep>>>,
-    /// The claims that simulated fair runs speak against. `None` until they are needed.
-    pub refuted_by_simulation: Option<RefutedClaims>,
-    /// The number of queries so far.
-    pub queries: u64,
-    /// The work so far, in the units of [`ProofLimits`].
-    pub work_spent: u64,
 }
 
-impl<'p> Prover<'p> {
-    /// Translates the program, and adds open claims for its properties and its hints about runs.
-    pub(crate) fn new(
-        task: ProofTask<'p>,
-        theory: &'p Theory,
-        limits: ProofLimits,
-        budget: &'p Budget,
-    ) -> Self {
-        let mut rules = translate(task.program);
-        if !limits.assumes_nodes {
-            rules
-                .assumptions
-                .retain(|(assumption, _)| !matches!(assumption, crate::ProofAssumption::Nodes(_)));
-        }
-        mark_counters(&mut rules, task);
-        rules.add_histories();
+impl Index<ClaimId> for Ledger<'_> {
+    type Output = ClaimEntry;
 
-        tracing::debug!(
-            predicates = rules.predicates.len(),
-            clauses = rules.clauses.len(),
-            untranslated = rules.untranslated.len(),
-            "translated the program for the prover"
-        );
+    fn index(&self, claim: ClaimId) -> &ClaimEntry {
+        &self.entries[claim]
+    }
+}
 
-        let mut prover = Prover {
-            task,
-            theory,
-            limits,
-            allowance: Allowance::initial(limits),
-            commuting_work: limits.commuting,
-            budget,
-            structure: PredicateStructure::new(&rules),
-            rules,
-            entries: Vec::new(),
-            lemmas: Vec::new(),
-            route: Route::default(),
-            progress: BTreeMap::new(),
-            routine: None,
-            has_guessed: false,
-            has_run_out: false,
-            uses_polarity: true,
-            withheld: BTreeSet::new(),
-            sampling_work: share::SAMPLED_STATES
-                .of(limits.work.max(limits.commuting).max(limits.quiescence)),
-            training_states: None,
-            held_out_states: None,
-            steps: None,
-            refuted_by_simulation: None,
-            queries: 0,
-            work_spent: 0,
-        };
-        prover.add_stated_claims();
-        prover.lemmas = prover.ordered_lemmas();
-        prover
+impl IndexMut<ClaimId> for Ledger<'_> {
+    fn index_mut(&mut self, claim: ClaimId) -> &mut ClaimEntry {
+        &mut self.entries[claim]
+    }
+}
+
+impl<'p> Ledger<'p> {
+    /// Starts with open claims for the properties of the program, and for its hints about runs.
+    pub(crate) fn new(context: &'p Context<'p>) -> Self {
+        let mut ledger =
+            Ledger { context, entries: Vec::new(), lemmas: Vec::new(), progress: BTreeMap::new() };
+        ledger.add_stated_claims();
+        ledger.lemmas = ledger.ordered_lemmas();
+        ledger
     }
 
     fn add_stated_claims(&mut self) {
-        for (index, property) in self.task.program.properties.iter().enumerate() {
-            let Some(claim) = ProofClaim::from_property(property, &self.rules) else { continue };
+        let Context { program, rules, .. } = self.context;
+        for (index, property) in program.properties.iter().enumerate() {
+            let Some(claim) = ProofClaim::from_property(property, rules) else { continue };
             let claim = self.add_claim(claim);
-            self.entries[claim].property = Some(index);
+            self[claim].property = Some(index);
         }
-        let hints = self.rules.hints.clone();
-        for (index, hint) in hints.iter().enumerate() {
+
+        for (index, hint) in rules.hints.iter().enumerate() {
             if hint.kind == HintKind::Runs
-                && let Some(lemma) = lemma::lemma(&hint.cube, &self.rules)
+                && let Some(lemma) = lemma::lemma(&hint.cube, rules)
             {
                 let claim = self.add_claim(ProofClaim::Never(lemma));
-                self.entries[claim].hint = Some(index);
+                self[claim].hint = Some(index);
             }
         }
-        for (index, hint) in hints.iter().enumerate() {
+        for (index, hint) in rules.hints.iter().enumerate() {
             if hint.kind == HintKind::States
-                && let Some(lemma) = lemma::implied_lemma(&hint.cube, &self.rules)
+                && let Some(lemma) = lemma::implied_lemma(&hint.cube, rules)
             {
                 let claim = self.add_claim(ProofClaim::Never(lemma));
-                self.entries[claim].implied_by = Some(index);
+                self[claim].implied_by = Some(index);
             }
         }
     }
@@ -328,18 +301,26 @@ impl<'p> Prover<'p> {
             strengthened_from: None,
             prerequisites: Vec::new(),
             last_query: LastQuery::default(),
-            should_try_commuting: true,
-            quiescence_work: 0,
-            reason: None,
             counterexample: None,
-            failed_query: None,
         });
         ClaimId::new(self.entries.len() - 1)
     }
 
     /// Returns the first claim whose entry passes a test.
-    pub(crate) fn claim_where(&self, test: impl FnMut(&ClaimEntry) -> bool) -> Option<ClaimId> {
+    fn claim_where(&self, test: impl FnMut(&ClaimEntry) -> bool) -> Option<ClaimId> {
         self.entries.iter().position(test).map(ClaimId::new)
+    }
+
+    pub(crate) fn find(&self, claim: &ProofClaim) -> Option<ClaimId> {
+        self.claim_where(|entry| entry.claim == *claim)
+    }
+
+    pub(crate) fn find_or_add(&mut self, claim: ProofClaim) -> ClaimId {
+        self.find(&claim).unwrap_or_else(|| self.add_claim(claim))
+    }
+
+    pub(crate) fn ids(&self) -> impl Iterator<Item = ClaimId> + use<> {
+        ClaimId::range(self.entries.len())
     }
 
     /// Returns the claim for the property with this index. `reachable` has none.
@@ -348,37 +329,31 @@ impl<'p> Prover<'p> {
     }
 
     pub(crate) fn property_of(&self, claim: ClaimId) -> Option<&'p Property> {
-        self.entries[claim].property.map(|index| &self.task.program.properties[index])
+        self[claim].property.map(|index| &self.context.program.properties[index])
     }
 
     /// Iterates over the claims for the properties that the task asks for.
     pub(crate) fn property_claims(&self) -> impl Iterator<Item = ClaimId> {
-        self.task.properties.iter().filter_map(|&property| self.claim_of(property))
+        self.context.task.properties.iter().filter_map(|&property| self.claim_of(property))
     }
 
     pub(crate) fn hint_claims(&self) -> impl Iterator<Item = ClaimId> {
-        ClaimId::range(self.entries.len()).filter(|&claim| self.entries[claim].hint.is_some())
+        self.ids().filter(|&claim| self[claim].hint.is_some())
     }
 
     pub(crate) fn proved_claims(&self) -> impl Iterator<Item = ClaimId> {
-        ClaimId::range(self.entries.len()).filter(|&claim| self.is_proved(claim))
+        self.ids().filter(|&claim| self.is_proved(claim))
     }
 
-    /// Returns the predicates on which confluence compares runs.
-    pub(crate) fn output_predicates(&self) -> Vec<PredicateId> {
-        let program = self.task.program;
-        program.compared_relations().map(predicate_of).collect()
-    }
-
-    /// Returns the claims of the stated outcomes of all [compared](Self::output_predicates)
+    /// Returns the claims of the stated outcomes of all [compared](Context::output_predicates)
     /// relations, unless one of them has none.
     ///
     /// Confluence follows from these claims. Each fair run ends with the facts that they name, and
     /// those depend on the instance alone.
     pub(crate) fn outcome_claims(&self) -> Option<Vec<ClaimId>> {
-        let program = self.task.program;
+        let program = self.context.program;
         let compared = Vec::from_iter(program.compared_relations());
-        let omitted = self.limits.skipped_obligation;
+        let omitted = self.context.omitted;
         plant_bug!(omitted, "choices too", compared = program.outputs.clone());
         let claims =
             compared.iter().map(|&output| self.claim_of(program.outcome_property(output)?));
@@ -392,177 +367,80 @@ impl<'p> Prover<'p> {
     }
 
     pub(crate) fn is_proved(&self, claim: ClaimId) -> bool {
-        self.entries[claim].evidence.is_some()
+        self[claim].evidence.is_some()
+    }
+
+    pub(crate) fn unproved_among(&self, claims: &[ClaimId]) -> Vec<ClaimId> {
+        claims.iter().copied().filter(|&claim| !self.is_proved(claim)).collect()
+    }
+
+    /// Whether a claim is a `converge` declaration about state that is updated in place, which the
+    /// axioms about runs hardly ever prove.
+    pub(crate) fn is_convergence_of_mutable_state(&self, claim: ClaimId) -> bool {
+        let Some(property) = self.property_of(claim) else { return false };
+        self.context.program.convergence(property.relation).is_some()
+            && self.depends_on_mutable_state(claim)
     }
 
     pub(crate) fn is_about_fair_runs(&self, claim: ClaimId) -> bool {
-        self.entries[claim].claim.is_about_fair_runs()
+        self[claim].claim.is_about_fair_runs()
     }
 
     /// Whether a claim comes from a `lemma` declaration.
     pub(crate) fn is_lemma(&self, claim: ClaimId) -> bool {
         let promise = self.property_of(claim).and_then(|property| property.promise);
-        self.entries[claim].hint.is_some() || promise == Some(Promise::Lemma)
+        self[claim].hint.is_some() || promise == Some(Promise::Lemma)
     }
 
     /// Whether a claim depends on a count, a sum or a set of facts that change.
     pub(crate) fn depends_on_counting(&self, claim: ClaimId) -> bool {
-        let cone = self.structure.cone(self.entries[claim].claim.predicates());
-        cone.iter().any(|&predicate| self.rules.is_counting(predicate))
+        let cone = self.context.structure.cone(self[claim].claim.predicates());
+        cone.iter().any(|&predicate| self.context.rules.is_counting(predicate))
     }
 
     /// Whether a claim depends on state that is updated in place, as opposed to only growing.
     pub(crate) fn depends_on_mutable_state(&self, claim: ClaimId) -> bool {
-        let cone = self.structure.cone(self.entries[claim].claim.predicates());
-        cone.iter().any(|&predicate| self.structure.is_carried[predicate])
-    }
-
-    /// Returns states of simulated runs. The first call for each set of samples simulates them.
-    pub(crate) fn sampled_states(&mut self, set: SampleSet) -> Rc<[NumericFacts]> {
-        let mut work_spent = 0;
-        let cache = match set {
-            SampleSet::Training => &mut self.training_states,
-            SampleSet::HeldOut => &mut self.held_out_states,
-        };
-        let states = cache.get_or_insert_with(|| {
-            let max_work = self.sampling_work;
-            let (states, work) =
-                samples::sample_states(self.task.program, &self.rules, set, max_work, self.budget);
-            work_spent = work;
-            states.into()
-        });
-        let states = Rc::clone(states);
-        self.spend(work_spent);
-        states
-    }
-
-    /// Returns steps of simulated runs. The first call simulates them.
-    pub(crate) fn sampled_steps(&mut self) -> Vec<Rc<SampledStep>> {
-        let simulate = || {
-            let steps = samples::sample_steps(self.task.program, &self.rules, self.budget);
-            steps.into_iter().map(Rc::new).collect()
-        };
-        self.steps.get_or_insert_with(simulate).clone()
-    }
-
-    /// Returns the setting for any run, fair or not, of clauses that need not be the program's.
-    pub(crate) fn any_run_setting<'s>(
-        &'s self,
-        rules: &'s ClausalProgram,
-        structure: &'s PredicateStructure,
-    ) -> RunSetting<'s> {
-        RunSetting {
-            rules,
-            structure,
-            theory: self.theory,
-            is_fair: false,
-            is_cut_off: false,
-            has_duplicates: self.task.program.has(Feature::Duplications),
-        }
-    }
-
-    /// Tries to refute one entry of a portfolio. `effort` is cut down to the work that is left.
-    pub(crate) fn refute(
-        &mut self,
-        portfolio: Vec<PortfolioEntry>,
-        effort: QueryLimits,
-    ) -> QueryResult {
-        let effort = QueryLimits { work: effort.work.min(self.work_left()), ..effort };
-        let (result, work) = refute(portfolio, effort, self.budget);
-        self.queries += 1;
-        self.spend(work);
-        result
-    }
-
-    /// Looks for a model of some axioms that is easy to read. `shown` has the names of the
-    /// predicates that the user will see.
-    pub(crate) fn small_model(
-        &mut self,
-        axioms: &[Axiom],
-        shown: &BTreeSet<String>,
-        max_cost: Option<u32>,
-        stride: Stride,
-    ) -> SmallModel {
-        let is_shown = |function: &FunctionSymbol| {
-            function.name.strip_prefix("r.").is_some_and(|name| shown.contains(name))
-        };
-        let limits = QueryLimits { work: SMALL_MODEL.min(self.work_left()), max_cost };
-        let (result, work) = small_model(axioms, &is_shown, limits, stride, self.budget);
-        tracing::debug!(work, is_found = matches!(result, SmallModel::Found(_)), "small model");
-        self.queries += 1;
-        self.spend(work);
-        result
-    }
-
-    /// Tries to show that a claim has no violation, given that `hypotheses` have no earlier one.
-    /// The caller decides whether that amounts to a proof.
-    pub(crate) fn refute_violation(
-        &mut self,
-        claim: ClaimId,
-        hypotheses: &[ClaimId],
-        effort: QueryLimits,
-    ) -> Option<Refutation> {
-        if self.is_out_of_budget() {
-            return None;
-        }
-        let portfolio = self.portfolio(claim, &self.query(claim, hypotheses, QueryExtent::Cone));
-        let result = self.refute(portfolio, effort);
-
-        let proved_count = self.proved_claims().count();
-        let entry = &mut self.entries[claim];
-        entry.last_query.work_limit = effort.work;
-        entry.last_query.proved_count = proved_count;
-
-        let model = match result {
-            QueryResult::Unsatisfiable(refutation) => return Some(refutation),
-            QueryResult::Saturated(model) => Some(model),
-            QueryResult::Exhausted(model) => model,
-        };
-        if entry.guess.is_none() {
-            entry.last_query.model = model;
-            entry.last_query.hypotheses = hypotheses.to_vec();
-            entry.last_query.max_cost = effort.max_cost;
-        }
-        None
-    }
-
-    /// Replaces the model of a claim's [`LastQuery`] by a small one, if that is quick to find.
-    pub(crate) fn simplify_last_model(&mut self, claim: ClaimId) {
-        let LastQuery { model: Some(_), hypotheses, max_cost, .. } =
-            &self.entries[claim].last_query
-        else {
-            return;
-        };
-        let axioms = self.query(claim, hypotheses, QueryExtent::Cone);
-        let shown = BTreeSet::new();
-        if let SmallModel::Found(model) =
-            self.small_model(&axioms, &shown, *max_cost, Stride::SHORT)
-        {
-            self.entries[claim].last_query.model = Some(model);
-        }
+        let cone = self.context.structure.cone(self[claim].claim.predicates());
+        cone.iter().any(|&predicate| self.context.structure.is_carried[predicate])
     }
 
     /// Whether a claim is open, and a query would have more work or more lemmas than its last one.
     pub(crate) fn is_worth_trying(&self, claim: ClaimId, effort: QueryLimits) -> bool {
-        let last = &self.entries[claim].last_query;
+        let last = &self[claim].last_query;
         !self.is_proved(claim)
             && (last.work_limit < effort.work || last.proved_count < self.proved_claims().count())
     }
-}
 
-/// Marks the heads of the rules that may count forever, such as `n(X + 1)@next :- n(X)`, as
-/// *endless*: a run may have infinitely many different facts of them.
-fn mark_counters(rules: &mut ClausalProgram, task: ProofTask<'_>) {
-    let eventually_empty = brief_predicates(rules);
-    for counter in &task.analysis.counters {
-        let rule = &task.program.rules[counter.rule];
-        let mut needed = rule.positive.iter().map(|atom| predicate_of(atom.relation));
-        let fires_finitely_often = needed.any(|predicate| eventually_empty.contains(&predicate));
-        if !fires_finitely_often {
-            let head = predicate_of(rule.head.relation);
-            let parts = rules.head_predicate(head);
-            rules.predicates[head].is_endless = true;
-            rules.predicates[parts].is_endless = true;
+    pub(crate) fn describe_forbidden(&self, cube: &Cube) -> String {
+        format!("never {}", cubes::show(cube, self.context.program, &self.context.rules))
+    }
+
+    /// Returns a claim in words.
+    pub(crate) fn describe(&self, claim: ClaimId) -> String {
+        let entry = &self[claim];
+        if let Some(property) = self.property_of(claim) {
+            return self.context.program.show_property(property);
+        }
+        if let Some(guess) = &entry.guess {
+            return self.describe_forbidden(guess);
+        }
+        if let Some(hint) = entry.hint.or(entry.implied_by) {
+            return self.describe_forbidden(&self.context.rules.hints[hint].cube);
+        }
+
+        let name = |predicate: PredicateId| &self.context.rules.predicates[predicate].name;
+        match entry.claim {
+            ProofClaim::Invariant(ref cube) => self.describe_forbidden(cube),
+            ProofClaim::Confluence(ref claim) => claim
+                .describe(&format!("`{}`", claim.predicates().into_iter().map(name).join("`, `"))),
+            ProofClaim::SameAtRest(_) => "all runs come to rest with the same outputs".to_string(),
+            ProofClaim::Never(Lemma { spreading: Some(spreading), .. }) => {
+                format!("each fact of `{}` reaches all replicas", name(spreading.predicate))
+            }
+            // Only strengthened properties are left.
+            ProofClaim::Never(_) | ProofClaim::Snapshots(..) => {
+                "the body of a property has no match, even at different times".to_string()
+            }
         }
     }
 }

@@ -1,12 +1,47 @@
-//! Whatever guesses lemmas and invariants. Each guess must be proved, so nothing here is trusted.
+//! Everything that guesses which lemmas, invariants and claims a proof may need.
+//!
+//! A guess only ever becomes an open claim or a candidate for an invariant, and a rule must prove
+//! it before it counts. So nothing here is trusted, and the check of a certificate runs none of it.
+//! The rest of the prover sees only what this file exports, above all the [`Guesser`].
+//!
+//! | Module | What it proposes |
+//! |---|---|
+//! | [`runs`] | lemmas about whole runs, from templates |
+//! | [`routine`], [`clocks`], [`provenance`], [`monotonicity`] | invariants, from templates |
+//! | [`generalize`] | an invariant that excludes a counterexample |
+//! | [`two_runs`] | claims on the way to confluence |
+//! | [`samples`] | nothing, but its simulated runs discard false guesses |
 
 mod clocks;
-pub(crate) mod generalize;
+mod generalize;
 mod monotonicity;
-pub(crate) mod provenance;
+mod provenance;
 mod routine;
-pub(crate) mod runs;
-pub(crate) mod samples;
+mod runs;
+mod samples;
+mod two_runs;
+
+pub(crate) use generalize::{BadState, Generalizer, MAX_COST_NEAR_GOAL, max_cost_to_support};
+pub(crate) use runs::lemmas_about_runs;
+pub(crate) use samples::{SampleSet, SampledRuns, SampledStep, find_violation};
+pub use samples::{SimulatedViolation, refute_hints};
+pub(crate) use two_runs::{hypotheses, key_claims, single_send_claims};
+
+use crate::claims::confluence::ConfluenceClaim::{self, Ever, Sequence, Table, Unique};
+use crate::claims::confluence::{Direction, TableClaim};
+use crate::context::Context;
+use crate::cubes::NumericFacts;
+use crate::meter::Meter;
+use crate::translate::rules::{Predicate, PredicateId, predicate_of};
+use dedalus::program::cube::Cube;
+use dedalus::program::{Feature, RuleKind};
+use provenance::missing_effect;
+use routine::Templates;
+use samples::RefutedClaims;
+use semantics::mechanism::Mechanism;
+use std::cmp::Ordering;
+use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
 
 /// The form of guessed cubes.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -16,4 +51,128 @@ pub(crate) enum Vocabulary {
     /// The [`provenance`] invariants link the nodes, so a guess either denies two facts, or says
     /// what one node must have. There are far fewer such guesses that are true by coincidence.
     History,
+}
+
+/// Proposes invariants, and keeps the samples that test them. It simulates each kind of samples
+/// when that is first needed, and charges the meter for it.
+pub(crate) struct Guesser<'p> {
+    context: &'p Context<'p>,
+    /// The routine invariants, once they have been asked for.
+    pub routine: Option<Rc<[Cube]>>,
+    states: BTreeMap<SampleSet, Rc<[NumericFacts]>>,
+    steps: Option<Vec<Rc<SampledStep>>>,
+    refuted: Option<RefutedClaims>,
+}
+
+impl<'p> Guesser<'p> {
+    pub(crate) fn new(context: &'p Context<'p>) -> Self {
+        Guesser { context, routine: None, states: BTreeMap::new(), steps: None, refuted: None }
+    }
+
+    /// Returns the routine invariants of the program. The first call finds them.
+    pub(crate) fn routine_invariants(&mut self, meter: &mut Meter) -> Rc<[Cube]> {
+        if !self.context.uses(Mechanism::StateTemplates) {
+            return Rc::default();
+        }
+        if let Some(cubes) = &self.routine {
+            return cubes.clone();
+        }
+        let states = self.sampled_states(SampleSet::Training, meter);
+        let mut templates = Templates::new(&self.context.rules, &states);
+        templates.add_all();
+        let program = self.context.program;
+        if program
+            .properties
+            .iter()
+            .any(|property| program.convergence(property.relation).is_some())
+        {
+            templates.add_clock_bounds(&self.keyed_tables());
+            templates.add_owner_bounds();
+            templates.add_unique_stamps();
+        }
+        self.routine.insert(templates.found.into()).clone()
+    }
+
+    /// Returns invariants that relate a state to its past, and may read `events` with `ever`. A
+    /// proof with a prophecy also gets those about [monotonicity](monotonicity).
+    pub(crate) fn history_invariants(
+        &mut self,
+        events: &BTreeSet<PredicateId>,
+        has_prophecy: bool,
+        meter: &mut Meter,
+    ) -> Vec<Cube> {
+        if !self.context.uses(Mechanism::HistoryTemplates) {
+            return Vec::new();
+        }
+        let states = self.sampled_states(SampleSet::Training, meter);
+        let mut templates = Templates::new(&self.context.rules, &states);
+        let program = self.context.program;
+        let inputs = program.may_rules().map(|rule| predicate_of(rule.relation)).collect();
+        templates.add_provenance(events, &inputs);
+        if has_prophecy {
+            templates.add_monotonicity(&self.keyed_tables(), events);
+        }
+        templates.found
+    }
+
+    fn keyed_tables(&self) -> Vec<PredicateId> {
+        let keyed = self.context.program.keys.iter().map(|key| predicate_of(key.relation));
+        keyed.filter(|&table| self.context.rules.has_state(table)).collect()
+    }
+
+    /// Returns all events and messages, if each message just passes an event on, as in an
+    /// operation-based CRDT. The state of a node then depends on what it has ever received.
+    pub(crate) fn operation_events(&self) -> Option<BTreeSet<PredicateId>> {
+        let rules = &self.context.rules;
+        let is_event = |predicate: &Predicate| predicate.is_event && predicate.relation.is_some();
+        let events = rules.predicates_where(is_event).collect();
+        let mut sends = rules.clauses.iter().filter(|clause| {
+            clause.kind == RuleKind::Async
+                && rules.predicates[clause.head.predicate].is_message_or_timer()
+        });
+        let are_operations = sends.all(|clause| missing_effect(rules, clause, &events).is_some());
+        (are_operations && !self.context.program.has(Feature::Omissions)).then_some(events)
+    }
+
+    /// Returns states of simulated runs.
+    pub(crate) fn sampled_states(
+        &mut self,
+        set: SampleSet,
+        meter: &mut Meter,
+    ) -> Rc<[NumericFacts]> {
+        let simulate = || {
+            let (states, work) = samples::sample_states(self.context, set);
+            meter.spend(work);
+            states.into()
+        };
+        self.states.entry(set).or_insert_with(simulate).clone()
+    }
+
+    /// Returns steps of simulated runs.
+    pub(crate) fn sampled_steps(&mut self) -> Vec<Rc<SampledStep>> {
+        self.steps.get_or_insert_with(|| samples::sample_steps(self.context)).clone()
+    }
+
+    /// Whether simulated runs suggest that a claim is false.
+    pub(crate) fn is_refuted(&mut self, claim: &ConfluenceClaim, meter: &mut Meter) -> bool {
+        if self.refuted.is_none() && self.context.limits.simulates {
+            let refuted = RefutedClaims::simulate(self.context);
+            meter.spend(refuted.work);
+            self.refuted = Some(refuted);
+        }
+
+        let Some(refuted) = &self.refuted else { return false };
+        match claim {
+            Ever(_) | Sequence(_) => {
+                claim.predicates().iter().any(|read| refuted.ever.contains(read))
+            }
+            Unique(predicate, width) => refuted.unique.contains(&(*predicate, *width)),
+            Table(TableClaim { table, progress: Some((column, direction)), .. }) => {
+                let order =
+                    if *direction == Direction::Up { Ordering::Greater } else { Ordering::Less };
+                refuted.progress.contains(&(*table, *column, order))
+            }
+            _ => false,
+        }
+    }
 }

@@ -34,47 +34,39 @@
 //!
 //! # Modules
 //!
+//! This engine serves several [rules](crate::rules), and knows none of them. It reads the program
+//! as a [transition system](crate::system), and gets its cubes from [`crate::guess`].
+//!
 //! | Module | Purpose |
 //! |---|---|
-//! | [`encoding`] | a few steps as static clauses |
-//! | [`system`] | the program as a transition system |
-//! | [`cubes`] | builds, matches, translates and prints cubes |
 //! | [`queries`] | the obligations of a cube, and the axioms for an obligation |
 //! | [`derivation`] | induction on the order of lemmas, and on the derivations of a view |
 //! | [`lemmas`] | checks the lemmas that the user wrote |
-//! | [`routine`], [`clocks`], [`provenance`], [`monotonicity`] | invariants from templates |
 //! | [`search`] | the loop that asks the solver, and adds and drops cubes |
-//! | [`generalize`] | turns a counterexample into a cube |
 //! | [`failure`] | chooses the counterexample that the user sees |
+//! | [`story`] | shows that counterexample |
 
 mod derivation;
 mod failure;
-mod lemmas;
+pub(crate) mod lemmas;
 mod queries;
 mod search;
 mod story;
 
-pub use lemmas::HintStatus;
-pub(crate) use lemmas::OrderedLemma;
-
 use crate::claims::outline::{Outline, PartProof, Progress, ProofPart};
-use crate::claims::{ClaimEvidence, ClaimId, ProofClaim, Prover};
+use crate::claims::{ClaimEvidence, ClaimId, Ledger, RuleName};
+use crate::context::Context;
 use crate::counterexample::CandidateCounterexample;
 use crate::cubes::{self, NumericFacts};
 use crate::encoding::{EncodedFacts, StepEncoding, truth};
 use crate::guess::Vocabulary;
-use crate::rules::commutativity::Stage;
-use crate::rules::quiescence::Order;
+use crate::meter::{Meter, Metered};
+use crate::rule::{Prover, Query};
 use crate::system::{self, StateCopies, SymbolicSystem, Version};
-use crate::translate::rules::{
-    ClausalProgram, ClauseLiteral, PredicateId, TimeDomain, predicate_of,
-};
-use crate::translate::views::{Views, is_view};
+use crate::translate::rules::{ClausalProgram, ClauseLiteral, PredicateId};
+use classifier::proof_rule::ProofRule;
+use dedalus::program::HintKind;
 use dedalus::program::cube::{Aspect, Cube, RelationAspect};
-use dedalus::program::{HintKind, PropertyKind};
-use semantics::mechanism::Mechanism;
-use smt::instantiation::Refutation;
-use smt::terms::Axiom;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
@@ -157,6 +149,7 @@ pub(crate) struct AfterUpdate {
 
 /// A proof in progress, with the invariant so far.
 pub(crate) struct Induction<'i, 'p> {
+    pub context: &'p Context<'p>,
     pub prover: &'i mut Prover<'p>,
     pub system: Arc<SymbolicSystem>,
     /// The cubes so far, and the parts that queries may assume.
@@ -169,14 +162,6 @@ pub(crate) struct Induction<'i, 'p> {
     pub after_updates: Vec<AfterUpdate>,
     /// The counterexample to the latest obligation that failed.
     pub counterexample: Option<CandidateCounterexample>,
-    /// If that obligation was about one of the claims that are shown [together](Outline::together),
-    /// that claim.
-    pub blamed: Option<ClaimId>,
-    /// For the rule of commuting updates, how far the current plan has come.
-    pub stage: Stage,
-    /// Whether claims that are proved later could help a plan with its last obligation, that all
-    /// runs have the same updates.
-    pub is_retry_worthwhile: bool,
     /// The predicates, apart from input events, that guesses may read with `ever`.
     pub ghosts: BTreeSet<PredicateId>,
     vocabulary: Vocabulary,
@@ -193,7 +178,7 @@ pub(crate) struct Induction<'i, 'p> {
     /// Those of them that get another chance once guesses are allowed.
     suspended: BTreeSet<ProofPart>,
     /// While a certificate is checked, the queries that it must have.
-    expected_queries: Option<Vec<Vec<Axiom>>>,
+    expected_queries: Option<Vec<Query>>,
     /// The obligations that [`ProofPart::Required`] refers to.
     required: Vec<Obligation>,
     proofs: BTreeMap<ProofPart, PartProof>,
@@ -201,228 +186,86 @@ pub(crate) struct Induction<'i, 'p> {
     presumed_reachable: Vec<NumericFacts>,
 }
 
-impl<'p> Prover<'p> {
-    /// Returns the cube that a claim forbids in all states, if the claim is such an invariant.
-    pub(crate) fn forbidden_cube(&self, claim: ClaimId) -> Option<Cube> {
-        let entry = &self.entries[claim];
-        if let Some(hint) = entry.implied_by {
-            return Some(self.rules.hints[hint].cube.clone());
-        }
-        if let Some(cube) = self.restated_cube(claim) {
-            return Some(with_prophecy(cube.clone(), &self.rules));
-        }
-
-        let table = match &entry.claim {
-            _ if self.static_cube(claim).is_some() => {
-                (Aspect::Plain, predicate_of(self.property_of(claim)?.relation))
-            }
-            ProofClaim::Invariant(cube) => return Some(cube.clone()),
-            ProofClaim::Snapshots(PropertyKind::Never, predicate) => (Aspect::Plain, *predicate),
-            ProofClaim::Never(lemma) => {
-                let predicate = lemma.subject.as_ref()?.predicate;
-                let property = &self.task.program.properties[entry.property?];
-                if predicate != predicate_of(property.relation) {
-                    return None;
-                }
-                match self.rules.predicates[predicate].time {
-                    TimeDomain::Local => (Aspect::Latest, predicate),
-                    TimeDomain::Static | TimeDomain::Global => (Aspect::Plain, predicate),
-                }
-            }
-            _ => return None,
-        };
-        Some(cubes::any_fact(&self.rules, table))
-    }
-
-    /// If a claim is a lemma about runs, returns the equivalent cube with `ever`.
-    fn restated_cube(&self, claim: ClaimId) -> Option<&Cube> {
-        let relation = self.property_of(claim)?.relation;
-        self.rules.restated_lemmas.get(&relation)
-    }
-
-    /// If a claim is a lemma about static relations, returns the cube from which it should follow.
-    fn static_cube(&self, claim: ClaimId) -> Option<&Cube> {
-        self.rules.static_lemmas.get(&self.property_of(claim)?.relation)
-    }
-
-    /// Returns the cubes of the program's lemmas, and of its `never` properties if it has lemmas
-    /// about states, since these are written to be inductive together.
-    fn stated_cubes(&self) -> Vec<Cube> {
-        let hints = Vec::from_iter(self.rules.hints_of(HintKind::States).cloned());
-        let is_invariant =
-            |claim| self.property_of(claim).is_some_and(|property| property.promise.is_none());
-        let claims = ClaimId::range(self.entries.len())
-            .filter(|&claim| self.is_lemma(claim) || (is_invariant(claim) && !hints.is_empty()));
-        let cube_of =
-            |claim| self.static_cube(claim).cloned().or_else(|| self.forbidden_cube(claim));
-        let mut cubes = Vec::from_iter(claims.filter_map(cube_of));
-        cubes.extend(hints);
-        cubes
-    }
-
-    /// Returns the tables that the transition system for a claim must have. On the route, all
-    /// goals get the same system, so that each lemma is proved only once.
-    fn tables_for(&self, claim: Option<ClaimId>) -> Vec<RelationAspect> {
-        let tables_of = |claim: ClaimId| match self.forbidden_cube(claim) {
-            Some(cube) => Vec::from_iter(cubes::tables(&cube)),
-            None => Vec::from_iter(
-                self.entries[claim]
-                    .claim
-                    .predicates()
-                    .into_iter()
-                    .map(|predicate| (Aspect::Plain, predicate)),
-            ),
-        };
-
-        let mut tables = BTreeSet::from_iter(self.stated_cubes().iter().flat_map(cubes::tables));
-        tables.extend(self.rules.ranks.iter().flat_map(|rule| cubes::tables(&rule.body)));
-        tables.extend(self.rules.hints_of(HintKind::Rest).flat_map(cubes::tables));
-        if self.has_route() {
-            let properties = ClaimId::range(self.entries.len())
-                .filter(|&claim| self.property_of(claim).is_some());
-            tables.extend(properties.flat_map(tables_of));
-            if self.task.program.asks_for_confluence() {
-                let outputs = self.output_predicates().into_iter();
-                tables.extend(outputs.map(|output| (Aspect::Plain, output)));
-            }
-        }
-        tables.retain(|&(_, predicate)| {
-            system::can_describe(&self.rules, &self.structure, predicate)
-        });
-        tables.extend(claim.into_iter().flat_map(tables_of));
-        tables.into_iter().collect()
-    }
-
-    /// Starts a proof about the part of the state that a claim depends on, or returns `None` if no
-    /// transition system describes it. The invariant starts with the claim, the lemmas of the
-    /// program, the keys of its tables, the guess that what observers see outlasts its step, and
-    /// all that earlier proofs have found.
-    pub(crate) fn start_induction(&mut self, claim: Option<ClaimId>) -> Option<Induction<'_, 'p>> {
-        let tables = self.tables_for(claim);
-        let progress = match self.progress.get(&tables) {
-            Some(progress) => progress.clone(),
-            None => {
-                let system = SymbolicSystem::new(self.task.program, &self.rules, &tables)?;
-                Progress::new(Arc::new(system))
-            }
-        };
-
-        let mut seeds = Vec::from_iter(claim.and_then(|claim| self.forbidden_cube(claim)));
-        seeds.extend(self.stated_cubes());
-        seeds.extend(cubes::key_violations(self.task.program, &self.rules));
-        seeds.extend(cubes::dead_facts(&self.rules));
-        seeds.extend(transient_observations(&progress.system, &self.rules));
-        for earlier in self.progress.values() {
-            let proved = earlier.proofs.keys().filter_map(|part| part.cube_number());
-            seeds.extend(proved.map(|number| earlier.cubes[&number].clone()));
-        }
-
-        let mut induction = Induction::new(self, tables, progress);
-        for cube in seeds {
-            induction.assume(cube);
-        }
-        induction.restate_proved_lemmas();
-        Some(induction)
-    }
-
-    /// Looks for an inductive invariant that includes a claim, unless the claim is already proved.
-    /// It stops guessing after `work_for_guesses` units of work.
-    pub(crate) fn find_invariant(&mut self, claim: ClaimId, work_for_guesses: u64) {
-        if self.is_proved(claim) || self.is_out_of_budget() || !self.uses(Mechanism::Induction) {
-            return;
-        }
-        let Some(cube) = self.forbidden_cube(claim) else { return };
-        let is_about_runs = self.restated_cube(claim).is_some();
-        let Some(mut induction) = self.start_induction(Some(claim)) else { return };
-        let Some(goal) = induction.number_of(&cube).map(ProofPart::Reached) else { return };
-        induction.work_for_guesses = work_for_guesses;
-        induction.explains = work_for_guesses > 0 || !induction.prover.limits.guesses;
-        if is_about_runs {
-            let events = induction.ghost_events();
-            induction.guess_about_history(&[Aspect::Kept, Aspect::Sent, Aspect::Ever], events);
-        }
-
-        let is_proved = induction.establish(goal);
-        let cubes = induction.outline.cubes.len();
-        tracing::debug!(
-            %claim,
-            is_proved,
-            cubes,
-            work = induction.prover.work_spent,
-            "searched for an inductive invariant"
-        );
-        if is_proved {
-            self.entries[claim].evidence = Some(induction.into_evidence(vec![goal]));
-        } else if let Some(counterexample) = induction.give_up() {
-            self.entries[claim].counterexample = Some(counterexample);
-        }
-    }
-
-    /// Returns the queries that prove a claim with this outline, or `None` if it cannot have such a
-    /// proof. The outline comes from a certificate, so it is not trusted, and its
-    /// [`order`](Outline::order) is filled in here.
-    pub(crate) fn outlined_queries(
-        &mut self,
-        claim: ClaimId,
-        outline: &mut Outline,
-    ) -> Option<Vec<Vec<Axiom>>> {
-        let is_restated = |(number, &lemma): (&usize, &ClaimId)| {
-            outline.needs.contains(&lemma)
-                && self
-                    .restated_cube(lemma)
-                    .is_some_and(|cube| outline.cubes.get(number) == Some(cube))
-        };
-        if !outline.restated.iter().all(is_restated) {
-            return None;
-        }
-
-        let goal = self.forbidden_cube(claim);
-        let mut induction = self.start_induction(Some(claim))?;
-        let cubes_fit = outline.cubes.values().all(|cube| induction.system.can_express(cube));
-        if !cubes_fit || !outline.is_well_formed() {
-            return None;
-        }
-        induction.outline = outline.clone();
-        induction.expected_queries = Some(Vec::new());
-
-        let implies_claim = match goal {
-            Some(goal) => induction
-                .number_of(&goal)
-                .is_some_and(|number| outline.parts.contains(&ProofPart::Reached(number))),
-            None if outline.measures_at_rest.is_some() && outline.measures.is_some() => {
-                induction.follow_quiescence(claim, Order::GoalFirst).is_some()
-            }
-            None if outline.measures.is_some() => {
-                induction.follow_quiescence(claim, Order::SettlingFirst).is_some()
-            }
-            None => induction.follow_plan(claim).is_some(),
-        };
-        if !implies_claim {
-            return None;
-        }
-
-        // A plan has listed its own queries by now. Those of the invariant follow.
-        for &part in outline.parts.iter().filter(|part| !part.is_required()) {
-            for obligation in induction.obligations(part) {
-                induction.expect_query(&obligation);
-            }
-        }
-        outline.order = induction.outline.order;
-        induction.expected_queries
+impl Metered for Induction<'_, '_> {
+    fn meter(&mut self) -> &mut Meter {
+        &mut self.prover.meter
     }
 }
 
-/// Lets the last atom of a restated lemma be about any step, if it is a view and not the only atom
-/// that changes.
-fn with_prophecy(mut cube: Cube, rules: &ClausalProgram) -> Cube {
-    let changing = cube.present.iter_mut().filter(|((aspect, _), _)| *aspect == Aspect::Ever);
-    let views = changing.skip(1).filter(|((_, predicate), _)| {
-        is_view(rules, *predicate, Views::All) && !rules.predicates[*predicate].is_event
-    });
-    if let Some(((aspect, _), _)) = views.last() {
-        *aspect = Aspect::Sometime;
+/// Returns the queries that prove a claim with this outline, or `None` if it cannot have such a
+/// proof. `follow` requires the obligations of the rule, and returns whether they imply the claim.
+///
+/// The outline comes from a certificate, so it is not trusted, and its [`order`](Outline::order) is
+/// filled in here.
+pub(crate) fn outlined_queries(
+    prover: &mut Prover<'_>,
+    claim: ClaimId,
+    outline: &mut Outline,
+    follow: impl FnOnce(&mut Induction<'_, '_>) -> bool,
+) -> Option<Vec<Query>> {
+    let is_restated = |(number, &lemma): (&usize, &ClaimId)| {
+        outline.needs.contains(&lemma)
+            && prover
+                .ledger
+                .restated_cube(lemma)
+                .is_some_and(|cube| outline.cubes.get(number) == Some(cube))
+    };
+    if !outline.restated.iter().all(is_restated) {
+        return None;
     }
-    cube
+
+    let mut induction = Induction::start(prover, Some(claim))?;
+    let cubes_fit = outline.cubes.values().all(|cube| induction.system.can_express(cube));
+    if !cubes_fit || !outline.is_well_formed() {
+        return None;
+    }
+    induction.outline = outline.clone();
+    induction.expected_queries = Some(Vec::new());
+    if !follow(&mut induction) {
+        return None;
+    }
+
+    // The rule has listed its own queries by now. Those of the invariant follow.
+    for &part in outline.parts.iter().filter(|part| !part.is_required()) {
+        for obligation in induction.obligations(part) {
+            induction.expect_query(&obligation);
+        }
+    }
+    outline.order = induction.outline.order;
+    induction.expected_queries
+}
+
+/// Returns the tables that the transition system for a claim must have. On the route, all
+/// goals get the same system, so that each lemma is proved only once.
+fn tables_for(ledger: &Ledger<'_>, claim: Option<ClaimId>) -> Vec<RelationAspect> {
+    let context = ledger.context;
+    let tables_of = |claim: ClaimId| match ledger.forbidden_cube(claim) {
+        Some(cube) => Vec::from_iter(cubes::tables(&cube)),
+        None => Vec::from_iter(
+            ledger[claim]
+                .claim
+                .predicates()
+                .into_iter()
+                .map(|predicate| (Aspect::Plain, predicate)),
+        ),
+    };
+
+    let mut tables = BTreeSet::from_iter(ledger.stated_cubes().iter().flat_map(cubes::tables));
+    tables.extend(context.rules.ranks.iter().flat_map(|rule| cubes::tables(&rule.body)));
+    tables.extend(context.rules.hints_of(HintKind::Rest).flat_map(cubes::tables));
+    if context.has_route() {
+        let properties = ledger.ids().filter(|&claim| ledger.property_of(claim).is_some());
+        tables.extend(properties.flat_map(tables_of));
+        if context.program.asks_for_confluence() {
+            let outputs = context.output_predicates().into_iter();
+            tables.extend(outputs.map(|output| (Aspect::Plain, output)));
+        }
+    }
+    tables.retain(|&(_, predicate)| {
+        system::can_describe(&context.rules, &context.structure, predicate)
+    });
+    tables.extend(claim.into_iter().flat_map(tables_of));
+    tables.into_iter().collect()
 }
 
 /// Returns the cube `latest r(X), notin kept r(X)` for each relation r that a snapshot may read in
@@ -443,12 +286,48 @@ fn transient_observations(system: &SymbolicSystem, rules: &ClausalProgram) -> Ve
 }
 
 impl<'i, 'p> Induction<'i, 'p> {
+    /// Starts a proof about the part of the state that a claim depends on, or returns `None` if no
+    /// transition system describes it. The invariant starts with the claim, the lemmas of the
+    /// program, the keys of its tables, the guess that what observers see outlasts its step, and
+    /// all that earlier proofs have found.
+    pub(crate) fn start(prover: &'i mut Prover<'p>, claim: Option<ClaimId>) -> Option<Self> {
+        let Context { program, rules, .. } = prover.context;
+        let ledger = &prover.ledger;
+        let tables = tables_for(ledger, claim);
+        let progress = match ledger.progress.get(&tables) {
+            Some(progress) => progress.clone(),
+            None => {
+                let system = SymbolicSystem::new(program, rules, &tables)?;
+                Progress::new(Arc::new(system))
+            }
+        };
+
+        let mut seeds = Vec::from_iter(claim.and_then(|claim| ledger.forbidden_cube(claim)));
+        seeds.extend(ledger.stated_cubes());
+        seeds.extend(cubes::key_violations(program, rules));
+        seeds.extend(cubes::dead_facts(rules));
+        seeds.extend(transient_observations(&progress.system, rules));
+        for earlier in ledger.progress.values() {
+            let proved = earlier.proofs.keys().filter_map(|part| part.cube_number());
+            seeds.extend(proved.map(|number| earlier.cubes[&number].clone()));
+        }
+
+        let mut induction = Induction::new(prover, tables, progress);
+        for cube in seeds {
+            induction.assume(cube);
+        }
+        induction.restate_proved_lemmas();
+        Some(induction)
+    }
+
     fn new(prover: &'i mut Prover<'p>, tables: Vec<RelationAspect>, progress: Progress) -> Self {
         let Progress { system, cubes, proofs, restated, split, suspended } = progress;
         let parts = proofs.keys().copied().collect();
-        let wants_routine =
-            prover.limits.guesses || prover.allowance.must_explain || prover.has_route();
+        let wants_routine = prover.meter.may_guess()
+            || prover.meter.allowance.must_explain
+            || prover.context.has_route();
         Induction {
+            context: prover.context,
             prover,
             system,
             outline: Outline { cubes, parts, restated, split, ..Outline::default() },
@@ -456,9 +335,6 @@ impl<'i, 'p> Induction<'i, 'p> {
             work_for_guesses: 0,
             after_updates: Vec::new(),
             counterexample: None,
-            blamed: None,
-            stage: Stage::Started,
-            is_retry_worthwhile: false,
             ghosts: BTreeSet::new(),
             vocabulary: Vocabulary::Free,
             wants_routine,
@@ -476,7 +352,7 @@ impl<'i, 'p> Induction<'i, 'p> {
 
     /// Adds a cube to the invariant unless it was given up, and returns its number. Returns `None`
     /// if the system cannot express it.
-    fn assume(&mut self, cube: Cube) -> Option<usize> {
+    pub(crate) fn assume(&mut self, cube: Cube) -> Option<usize> {
         if !self.system.can_express(&cube) {
             return None;
         }
@@ -490,9 +366,10 @@ impl<'i, 'p> Induction<'i, 'p> {
 
     /// Adds the lemmas that were proved from the axioms about runs.
     fn restate_proved_lemmas(&mut self) {
-        for claim in ClaimId::range(self.prover.entries.len()) {
-            if let Some(ClaimEvidence::Query(_)) = self.prover.entries[claim].evidence
-                && let Some(cube) = self.prover.restated_cube(claim)
+        for claim in self.prover.ledger.ids() {
+            if let Some(evidence) = &self.prover.ledger[claim].evidence
+                && evidence.rule.is(ProofRule::RunAxioms)
+                && let Some(cube) = self.prover.ledger.restated_cube(claim)
                 && let Some(number) = self.assume(cube.clone())
                 && !self.proofs.contains_key(&ProofPart::Reached(number))
             {
@@ -515,11 +392,11 @@ impl<'i, 'p> Induction<'i, 'p> {
     }
 
     /// Returns the events that guesses or lemmas read with `ever`.
-    fn ghost_events(&self) -> BTreeSet<PredicateId> {
+    pub(crate) fn ghost_events(&self) -> BTreeSet<PredicateId> {
         let named = self.tables.iter().filter(|(aspect, _)| *aspect == Aspect::Ever);
         let mut events = self.ghosts.clone();
         events.extend(named.map(|&(_, predicate)| predicate));
-        events.retain(|&event| self.prover.rules.predicates[event].is_event);
+        events.retain(|&event| self.context.rules.predicates[event].is_event);
         events
     }
 
@@ -535,7 +412,7 @@ impl<'i, 'p> Induction<'i, 'p> {
             split: self.outline.split.clone(),
             suspended: self.suspended.iter().copied().filter(|part| part.is_reached()).collect(),
         };
-        self.prover.progress.insert(self.tables.clone(), progress);
+        self.prover.ledger.progress.insert(self.tables.clone(), progress);
     }
 
     /// Ends a proof that has failed, and returns its counterexample.
@@ -551,8 +428,8 @@ impl<'i, 'p> Induction<'i, 'p> {
 
     /// Notes that the certificate must refute an obligation.
     fn expect_query(&mut self, obligation: &Obligation) {
-        let axioms = self.axioms(obligation);
-        self.expected_queries.get_or_insert_default().push(axioms);
+        let query = Query { title: obligation.title.clone(), axioms: self.axioms(obligation) };
+        self.expected_queries.get_or_insert_default().push(query);
     }
 
     /// Forgets all that depends on the previous plan of commuting updates. The cubes about
@@ -638,18 +515,14 @@ impl<'i, 'p> Induction<'i, 'p> {
         visited
     }
 
-    /// Like [`Self::into_proof`], for a single claim.
-    pub(crate) fn into_evidence(self, roots: Vec<ProofPart>) -> ClaimEvidence {
-        let (outline, queries) = self.into_proof(roots);
-        ClaimEvidence::Steps(Box::new(outline), queries)
-    }
-
-    /// Ends a successful proof of `roots` and of the required obligations. Returns its outline,
-    /// which has only the cubes that these need, and its queries with their titles.
-    pub(crate) fn into_proof(
+    /// Ends a successful proof of `roots` and of the required obligations. Its outline has only the
+    /// cubes that these need.
+    pub(crate) fn into_evidence(
         mut self,
+        rule: RuleName,
         mut roots: Vec<ProofPart>,
-    ) -> (Outline, Vec<(String, Arc<Refutation>)>) {
+        reason: Option<String>,
+    ) -> ClaimEvidence {
         self.save_progress();
         roots.extend(self.outline.parts.iter().filter(|part| part.is_required()));
         let parts = BTreeSet::from_iter(self.with_dependencies(roots));
@@ -663,11 +536,16 @@ impl<'i, 'p> Induction<'i, 'p> {
             let proof = self.proofs.remove(part).expect("internal error: a part without a proof");
             queries.extend(proof.queries);
         }
-        (Outline { parts, ..self.outline }, queries)
+        ClaimEvidence { rule, outline: Outline { parts, ..self.outline }, queries, reason }
     }
 
     fn cube_of(&self, part: ProofPart) -> Option<&Cube> {
         self.outline.cubes.get(&part.cube_number()?)
+    }
+
+    /// Returns the statement that no reachable state matches a cube, if the outline has that cube.
+    pub(crate) fn part_for(&self, cube: &Cube) -> Option<ProofPart> {
+        self.number_of(cube).map(ProofPart::Reached)
     }
 
     fn number_of(&self, cube: &Cube) -> Option<usize> {

@@ -88,6 +88,7 @@ mod axioms;
 pub mod certificate;
 mod claims;
 mod confluence;
+mod context;
 mod counterexample;
 mod cubes;
 mod encoding;
@@ -95,8 +96,11 @@ mod guess;
 mod induction;
 pub mod instances;
 pub mod lattice_laws;
+mod meter;
 pub mod obstacle;
+mod rations;
 mod report;
+mod rule;
 mod rules;
 mod schedule;
 mod support;
@@ -104,26 +108,31 @@ mod system;
 pub mod theory;
 mod translate;
 
+pub use context::ProofTask;
 pub use counterexample::{CandidateCounterexample, CounterexampleLine, Remark, Remedy};
-pub use guess::samples::{SimulatedViolation, refute_hints};
-pub use induction::HintStatus;
-pub use report::{FaultCoverage, ProofBasis, ProofStatus, ProverReport};
-pub use schedule::{ProofLimits, takes_route, work_so_far};
+pub use guess::{SimulatedViolation, refute_hints};
+pub use induction::lemmas::HintStatus;
+pub use meter::work_so_far;
+pub use rations::ProofLimits;
+pub use report::{ProofStatus, ProverReport};
+pub use schedule::takes_route;
+pub use support::{FaultCoverage, ProofBasis};
 pub use translate::roles;
 pub use translate::rules::ProofAssumption;
 
-use claims::{ClaimId, Prover};
-use classifier::Analysis;
+use confluence::arguments::output_claims;
+use context::Context;
 use dedalus::program::{Feature, Program};
+use obstacle::program_obstacle;
+use rations::EXPLANATION_WORK;
+use rule::Prover;
+use rules::commutativity::ByCommuting;
+use schedule::Schedule;
 use semantics::budget::Budget;
 use smt::ground::{IS_AVAILABLE, with_fresh_context};
-use smt::terms::Theory;
 
 /// Whether this build includes Z3.
 pub const HAS_SOLVER: bool = IS_AVAILABLE;
-
-/// The work for [`explain`], which only adds detail to an answer that is already known.
-const EXPLANATION_WORK: u64 = 3_000_000;
 
 /// Returns whether some goals of a program with this feature can be proved.
 pub fn supports(feature: Feature) -> bool {
@@ -138,36 +147,6 @@ pub fn supports(feature: Feature) -> bool {
     }
 }
 
-/// Returns whether the axioms about fair runs are true of a program, and say something about it.
-pub(crate) fn covers_fair_runs(program: &Program) -> bool {
-    // This also excludes `must` rules, which have no limit.
-    let inputs_end = program.environment.inputs.iter().all(|rule| rule.limit.is_some());
-    // With infinitely many states, `timely` can remove all fair runs.
-    inputs_end && !program.faults.allow_any() && !program.environment.timely
-}
-
-/// What to prove.
-#[derive(Debug, Clone, Copy)]
-pub struct ProofTask<'t> {
-    /// The program. Its instance must satisfy its assumptions.
-    pub program: &'t Program,
-    /// The analysis of its rules.
-    pub analysis: &'t Analysis,
-    /// The properties to prove, as indices into [`Program::properties`]. Other properties and
-    /// lemmas may be proved along the way.
-    pub properties: &'t [usize],
-    /// Whether to prove confluence.
-    pub outcome: bool,
-    /// The text of the axioms: [`crate::theory::RUNS`], or for tests a text with a mistake.
-    pub theory: &'t str,
-}
-
-/// Returns whether the axioms describe the runs of a program, and its assumptions are known to have
-/// a model.
-fn is_provable(task: ProofTask<'_>, limits: ProofLimits) -> bool {
-    obstacle::program_obstacle(task, limits.skipped_obligation).is_none()
-}
-
 /// Returns all that a proof about a program may assume. Each proof lists the part that it uses.
 pub fn available_assumptions(program: &Program) -> Vec<ProofAssumption> {
     let assumptions = translate::translate(program).assumptions;
@@ -180,14 +159,14 @@ pub fn available_assumptions(program: &Program) -> Vec<ProofAssumption> {
 /// The result is empty if this build has no solver, or if the program as a whole has an
 /// [obstacle](obstacle::ProofObstacle).
 pub fn prove(task: ProofTask<'_>, limits: ProofLimits, budget: &Budget) -> ProverReport {
-    if !IS_AVAILABLE || !is_provable(task, limits) {
+    if !IS_AVAILABLE || program_obstacle(task, limits.skipped_obligation).is_some() {
         return ProverReport::default();
     }
     with_fresh_context(|| {
-        let theory = Theory::read(task.theory);
-        let mut prover = Prover::new(task, &theory, limits, budget);
-        let agreement = prover.follow_schedule();
-        prover.into_report(agreement)
+        let context = Context::new(task, limits, budget);
+        let mut schedule = Schedule::new(&context);
+        let agreement = schedule.follow();
+        report::finish(schedule, agreement)
     })
 }
 
@@ -197,26 +176,25 @@ pub fn prove(task: ProofTask<'_>, limits: ProofLimits, budget: &Budget) -> Prove
 /// fail need not be the real reason.
 pub fn explain(task: ProofTask<'_>, budget: &Budget) -> Option<CandidateCounterexample> {
     let has_goals = task.outcome || !task.properties.is_empty();
-    if !IS_AVAILABLE || !has_goals || !is_provable(task, ProofLimits::FIRST) {
+    if !IS_AVAILABLE || !has_goals || program_obstacle(task, None).is_some() {
         return None;
     }
     with_fresh_context(|| {
-        let theory = Theory::read(task.theory);
         let limits = ProofLimits { work: EXPLANATION_WORK, ..ProofLimits::FIRST };
-        let mut prover = Prover::new(task, &theory, limits, budget);
+        let context = Context::new(task, limits, budget);
+        let mut prover = Prover::new(&context);
 
-        let mut claims: Vec<ClaimId> = prover.property_claims().collect();
+        let ledger = &mut prover.ledger;
+        let mut claims = Vec::from_iter(ledger.property_claims());
         if task.outcome {
-            claims.extend(prover.output_claims());
+            claims.extend(output_claims(ledger));
         }
         let claim = claims.into_iter().find(|&claim| {
-            prover.is_about_fair_runs(claim) && prover.depends_on_mutable_state(claim)
+            ledger.is_about_fair_runs(claim) && ledger.depends_on_mutable_state(claim)
         })?;
 
-        prover.prove_commuting(claim, ProofLimits::FIRST.query);
-        prover.entries[claim]
-            .counterexample
-            .take()
-            .filter(|candidate| candidate.is_reached == Some(true))
+        let mut rule = ByCommuting { work_for_guesses: limits.query, ..ByCommuting::default() };
+        prover.apply(&mut rule, &[claim]);
+        prover.ledger[claim].counterexample.take().filter(|it| it.is_reached == Some(true))
     })
 }

@@ -3,7 +3,7 @@
 
 pub use crate::translate::untranslated::{TranslationError, UntranslatedItem};
 
-use crate::ProofTask;
+use crate::context::ProofTask;
 use crate::translate::rules::{ClauseLiteral, PredicateStructure, predicate_of};
 use crate::translate::translate;
 use classifier::cursors::is_bounded;

@@ -2,18 +2,18 @@
 //! or how it might fail.
 
 use crate::claims::confluence::ConfluenceClaim::{Ever, Late};
-use crate::claims::lemma::Lemma;
 use crate::claims::outline::Outline;
-use crate::claims::{ClaimId, ProofClaim, Prover};
-use crate::confluence::Agreement;
+use crate::claims::{ClaimEvidence, ClaimId, ProofClaim, RuleName};
+use crate::context::Context;
 use crate::counterexample::{self, CandidateCounterexample};
-use crate::cubes;
-use crate::induction::HintStatus;
-use crate::support::ProvedGoal;
-use crate::translate::rules::{PredicateId, ProofAssumption, predicate_of};
-use classifier::Theorem;
-use classifier::proof_rule::ProofRules;
-use dedalus::program::cube::Cube;
+use crate::induction::lemmas::HintStatus;
+use crate::meter::Meter;
+use crate::rule::Prover;
+use crate::schedule::polarity::replace_polarity;
+use crate::schedule::{Agreement, Schedule};
+use crate::support::{ProofBasis, ProvedGoal, Support, assumptions_of_hint};
+use crate::translate::rules::predicate_of;
+use crate::{certificate, cubes};
 use dedalus::program::{HintKind, RelationId};
 use itertools::Itertools as _;
 use std::collections::BTreeSet;
@@ -105,229 +105,173 @@ impl ProofStatus {
     }
 }
 
-/// The faults under which a proved property also holds, in any number.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct FaultCoverage {
-    /// Messages are lost.
-    pub omissions: bool,
-    /// Nodes stop.
-    pub crashes: bool,
-    /// Messages are duplicated.
-    pub duplications: bool,
-    /// Nodes restart.
-    pub restarts: bool,
-}
-
-/// What a proof rests on.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct ProofBasis {
-    /// The assumptions that it uses.
-    pub assumptions: BTreeSet<ProofAssumption>,
-    /// The proof rules that it uses.
-    pub rules: ProofRules,
-    /// The indices of the other properties and the lemmas of the program that it uses.
-    pub properties: Vec<usize>,
-    /// The lemmas that were guessed for it, each as `never` and a body.
-    pub lemmas: Vec<String>,
-    /// The guessed conjuncts of its inductive invariant, each as `never` and a body.
-    pub invariants: Vec<String>,
-    /// Why it follows by catch-up, commuting updates or quiescence, in words.
-    pub reasons: Vec<String>,
-    /// The relations on which it shows that all runs agree.
-    pub agreed: Vec<RelationId>,
-    /// The faults that it covers.
-    pub coverage: FaultCoverage,
-}
-
-impl ProofBasis {
-    /// Returns the theorem that an answer cites for the goal.
-    pub fn theorem(&self) -> Theorem {
-        Theorem::Proof(self.rules)
+/// Ends an attempt. `agreement` is its result for confluence, if it has tried that.
+pub(crate) fn finish(mut schedule: Schedule<'_>, agreement: Option<Agreement>) -> ProverReport {
+    let context @ Context { task, limits, .. } = schedule.prover.context;
+    let mut report = ProverReport { has_run_out: schedule.has_run_out, ..ProverReport::default() };
+    let mut used = BTreeSet::new();
+    for &property in task.properties {
+        let prover = &mut schedule.prover;
+        let Some(claim) = prover.ledger.claim_of(property) else { continue };
+        let status = if prover.ledger.is_proved(claim) {
+            summarize_proof(prover, ProvedGoal::Property(claim), &mut used)
+        } else {
+            ProofStatus::Open(candidate_counterexample(&schedule, claim))
+        };
+        report.properties.push((property, status));
     }
-}
 
-impl Prover<'_> {
-    /// Ends the attempt. `agreement` is its result for confluence, if it has tried that.
-    pub(crate) fn into_report(mut self, agreement: Option<Agreement>) -> ProverReport {
-        let mut report = ProverReport::default();
-        let mut used = BTreeSet::new();
-        for &property in self.task.properties {
-            let Some(claim) = self.claim_of(property) else { continue };
-            let status = if self.is_proved(claim) {
-                ProofStatus::Proved(self.summarize_proof(ProvedGoal::Property(claim), &mut used))
-            } else {
-                ProofStatus::Open(self.candidate_counterexample(claim))
-            };
-            report.properties.push((property, status));
+    match agreement {
+        Some(Agreement::Proved(claims)) => {
+            // No property rests on polarity, so this leaves the proofs above as they are.
+            let prover = &mut schedule.prover;
+            if limits.prefers_queries {
+                replace_polarity(prover, &claims);
+            }
+            report.outcome =
+                Some(summarize_proof(prover, ProvedGoal::Confluence(&claims), &mut used));
         }
-
-        match agreement {
-            Some(Agreement::Proved(claims)) => {
-                // No property rests on polarity, so this leaves the proofs above as they are.
-                if self.limits.prefers_queries {
-                    self.replace_polarity(&claims);
-                }
-                let proof = self.summarize_proof(ProvedGoal::Confluence(&claims), &mut used);
-                report.outcome = Some(ProofStatus::Proved(proof));
-            }
-            Some(Agreement::Open(claim)) if self.route.failures.contains_key(&claim) => {
-                // A stated outcome has told this story already.
-                let is_told = self.property_claims().any(|goal| goal == claim);
-                let candidate = if is_told { None } else { self.candidate_counterexample(claim) };
-                report.outcome = Some(ProofStatus::Open(candidate));
-            }
-            Some(Agreement::Open(claim)) => {
-                let candidate = self.candidate_counterexample(claim);
-                report.outcome = Some(ProofStatus::Open(candidate));
-                let subjects = self.entries[claim].claim.predicates().into_iter();
+        Some(Agreement::Open(claim)) => {
+            let ledger = &schedule.prover.ledger;
+            let mut candidate = candidate_counterexample(&schedule, claim);
+            if !schedule.route_failures.contains_key(&claim) {
+                let subjects = ledger[claim].claim.predicates().into_iter();
                 report.differing = subjects
-                    .chain(self.output_predicates())
-                    .find_map(|subject| self.rules.predicates[subject].relation);
+                    .chain(context.output_predicates())
+                    .find_map(|subject| context.rules.predicates[subject].relation);
+            } else if ledger.property_claims().contains(&claim) {
+                // A stated outcome has told this story already.
+                candidate = None;
             }
-            None => {}
+            report.outcome = Some(ProofStatus::Open(candidate));
         }
+        None => {}
+    }
 
-        let is_last_attempt = self.limits.is_last || self.has_run_out || !report.has_open_goal();
-        if self.limits.shows_failures() && is_last_attempt {
-            report.hints = self.judge_hints();
-        }
-        if self.budget.check().is_err() {
-            report.retain_goals(ProofStatus::survives_interruption);
-        }
+    let is_last_attempt = limits.is_last || report.has_run_out || !report.has_open_goal();
+    if limits.shows_failures() && is_last_attempt {
+        let hints = 0..context.rules.hints.len();
+        report.hints = hints.map(|hint| judge_hint(&mut schedule, hint)).collect();
+    }
+    if context.budget.check().is_err() {
+        report.retain_goals(ProofStatus::survives_interruption);
+    }
 
-        // Confluence needs no claim at all if there are no outputs.
-        let has_proof = !used.is_empty() || report.confluence_proof().is_some();
-        if self.limits.certifies && has_proof {
-            report.certificate = self.certificate(&used);
+    // Confluence needs no claim at all if there are no outputs.
+    let Prover { ledger, meter, .. } = &schedule.prover;
+    let has_proof = !used.is_empty() || report.confluence_proof().is_some();
+    if limits.certifies && has_proof {
+        report.certificate = certificate::write(ledger, &used);
+    }
+    let Meter { queries, work_spent: work, route_work, .. } = *meter;
+    tracing::debug!(
+        claims = ledger.entries.len(),
+        proved = ledger.proved_claims().count(),
+        queries,
+        work,
+        "finished a proof attempt"
+    );
+    ProverReport { queries, work, route_work, ..report }
+}
+
+fn judge_hint(schedule: &mut Schedule<'_>, index: usize) -> HintStatus {
+    let Schedule { prover, lemmas, quiescence, .. } = schedule;
+    let hint = &prover.context.rules.hints[index];
+    let status = match hint.kind {
+        HintKind::Runs => {
+            let claim =
+                prover.ledger.proved_claims().find(|&it| prover.ledger[it].hint == Some(index));
+            let Some(claim) = claim else { return HintStatus::Unknown(None) };
+            Some(HintStatus::Proved(assumptions_of_hint(prover, &[claim], BTreeSet::new())))
         }
-        tracing::debug!(
-            claims = self.entries.len(),
-            proved = self.proved_claims().count(),
-            queries = self.queries,
-            work = self.work_spent,
-            "finished a proof attempt"
-        );
-        ProverReport {
-            queries: self.queries,
-            work: self.work_spent,
-            route_work: self.route.work,
-            has_run_out: self.has_run_out,
-            ..report
+        HintKind::States => lemmas.judge(prover, &hint.cube),
+        HintKind::Rest => quiescence.final_lemmas.get(&index).cloned(),
+    };
+    status.unwrap_or(HintStatus::Unchecked)
+}
+
+/// Returns how an open claim might fail, as far as the solver could tell.
+fn candidate_counterexample(
+    schedule: &Schedule<'_>,
+    claim: ClaimId,
+) -> Option<CandidateCounterexample> {
+    let Prover { context, ledger, .. } = &schedule.prover;
+    // Other claims may be waiting for a lemma that has failed.
+    if let Some((position, status)) = &schedule.lemmas.failed {
+        let is_to_blame = ledger.lemmas[*position].claim == Some(claim);
+        return if is_to_blame { status.counterexample() } else { None };
+    }
+    if let Some(failure) = schedule.route_failures.get(&claim) {
+        return failure.clone();
+    }
+
+    let entry = &ledger[claim];
+    if let Some(candidate) = &entry.counterexample {
+        return Some(candidate.clone());
+    }
+    // A prerequisite is an easier lemma that must be proved before the claim is tried. While one is
+    // open, the latest model is therefore found in its entry.
+    let open_prerequisite =
+        entry.prerequisites.iter().copied().find(|&lemma| !ledger.is_proved(lemma));
+    let model = ledger[open_prerequisite.unwrap_or(claim)].last_query.model.as_ref()?;
+    Some(counterexample::from_run(context.program, &context.rules, model))
+}
+
+/// Says what the proof of a goal rests on, and adds the claims of its support to `used`.
+fn summarize_proof(
+    prover: &mut Prover<'_>,
+    goal: ProvedGoal<'_>,
+    used: &mut BTreeSet<ClaimId>,
+) -> ProofStatus {
+    let Context { rules, structure, .. } = prover.context;
+    let support = Support::collect(prover, goal);
+    let mut proof = support.basis();
+
+    for claim in support.claims.into_keys() {
+        used.insert(claim);
+        let entry = &prover.ledger[claim];
+        let is_goal = matches!(goal, ProvedGoal::Property(property) if property == claim);
+        if !is_goal {
+            proof.properties.extend(entry.property);
+        }
+        if entry.guess.is_some() {
+            proof.lemmas.push(prover.ledger.describe(claim));
+        }
+        let ClaimEvidence { rule, outline, reason, .. } = entry.proof();
+        if let RuleName::Own { reason, .. } = rule {
+            proof.reasons.push(reason.to_string());
+        } else if !rule.is_argument() {
+            proof.reasons.extend(reason.clone());
+        }
+        proof.invariants.extend(describe_guessed_invariants(prover, outline));
+        if let ProofClaim::Confluence(Ever(predicate) | Late(predicate)) = entry.claim
+            && !structure.is_deterministic[predicate]
+        {
+            proof.agreed.extend(rules.predicates[predicate].relation);
         }
     }
 
-    /// Returns how an open claim might fail, as far as the solver could tell.
-    fn candidate_counterexample(&self, claim: ClaimId) -> Option<CandidateCounterexample> {
-        // Other claims may be waiting for a lemma that has failed.
-        if let Some((position, status)) = &self.route.failed_lemma {
-            let is_to_blame = self.lemmas[*position].claim == Some(claim);
-            return if is_to_blame { status.counterexample() } else { None };
-        }
-        if let Some(failure) = self.route.failures.get(&claim) {
-            return failure.clone();
-        }
+    // List the relations in the order of their dependencies.
+    proof.agreed.sort_by_key(|&id| (structure.component[predicate_of(id)], id));
+    proof.agreed.dedup();
+    proof.reasons.dedup();
+    ProofStatus::Proved(proof)
+}
 
-        let entry = &self.entries[claim];
-        if let Some(candidate) = &entry.counterexample {
-            return Some(candidate.clone());
-        }
-        // A prerequisite is an easier lemma that must be proved before the claim is tried. While
-        // one is open, the latest model is therefore found in its entry.
-        let open_prerequisite =
-            entry.prerequisites.iter().copied().find(|&lemma| !self.is_proved(lemma));
-        let model = self.entries[open_prerequisite.unwrap_or(claim)].last_query.model.as_ref()?;
-        Some(counterexample::from_run(self.task.program, &self.rules, model))
-    }
-
-    /// Returns what the proof of a goal rests on, and adds the claims of its support to `used`.
-    fn summarize_proof(
-        &mut self,
-        goal: ProvedGoal<'_>,
-        used: &mut BTreeSet<ClaimId>,
-    ) -> ProofBasis {
-        let support = self.collect_support(goal);
-        used.extend(support.claims.keys());
-        let mut proof = self.basis_of(goal, &support);
-
-        for (&claim, justification) in &support.claims {
-            let entry = &self.entries[claim];
-            let is_goal = matches!(goal, ProvedGoal::Property(property) if property == claim);
-            if !is_goal {
-                proof.properties.extend(entry.property);
-            }
-            if entry.guess.is_some() {
-                proof.lemmas.push(self.describe(claim));
-            }
-            proof.reasons.extend(entry.reason.clone().or_else(|| self.catch_up_reason(claim)));
-            if let Some(outline) = &justification.outline {
-                proof.invariants.extend(self.describe_guessed_invariants(outline));
-            }
-            if let ProofClaim::Confluence(Ever(predicate) | Late(predicate)) = entry.claim
-                && !self.structure.is_deterministic[predicate]
-            {
-                proof.agreed.extend(self.rules.predicates[predicate].relation);
-            }
-        }
-
-        // List the relations in the order of their dependencies.
-        proof.agreed.sort_by_key(|&id| (self.structure.component[predicate_of(id)], id));
-        proof.agreed.dedup();
-        proof.reasons.dedup();
-        proof
-    }
-
-    /// Returns the conjuncts of an inductive invariant that the user has not written, but could.
-    fn describe_guessed_invariants(&self, outline: &Outline) -> Vec<String> {
-        let mut stated = cubes::key_violations(self.task.program, &self.rules);
-
-        stated.extend(
-            ClaimId::range(self.entries.len()).filter_map(|claim| self.forbidden_cube(claim)),
-        );
-        stated.extend(cubes::dead_facts(&self.rules));
-        stated.extend(self.rules.restated_lemmas.values().cloned());
-        stated.extend(self.rules.static_lemmas.values().cloned());
-        stated.extend_from_slice(self.routine.as_deref().unwrap_or_default());
-        stated.extend(self.rules.hints_of(HintKind::States).cloned());
-        outline
-            .cubes
-            .values()
-            .filter(|cube| {
-                !stated.contains(cube) && cubes::is_writable(cube, self.task.program, &self.rules)
-            })
-            .map(|cube| self.describe_forbidden(cube))
-            .collect()
-    }
-
-    fn describe_forbidden(&self, cube: &Cube) -> String {
-        format!("never {}", cubes::show(cube, self.task.program, &self.rules))
-    }
-
-    /// Returns a claim in words.
-    pub(crate) fn describe(&self, claim: ClaimId) -> String {
-        let entry = &self.entries[claim];
-        if let Some(property) = self.property_of(claim) {
-            return self.task.program.show_property(property);
-        }
-        if let Some(guess) = &entry.guess {
-            return self.describe_forbidden(guess);
-        }
-        if let Some(hint) = entry.hint.or(entry.implied_by) {
-            return self.describe_forbidden(&self.rules.hints[hint].cube);
-        }
-
-        let name = |predicate: PredicateId| &self.rules.predicates[predicate].name;
-        match entry.claim {
-            ProofClaim::Invariant(ref cube) => self.describe_forbidden(cube),
-            ProofClaim::Confluence(ref claim) => claim
-                .describe(&format!("`{}`", claim.predicates().into_iter().map(name).join("`, `"))),
-            ProofClaim::SameAtRest(_) => "all runs come to rest with the same outputs".to_string(),
-            ProofClaim::Never(Lemma { spreading: Some(spreading), .. }) => {
-                format!("each fact of `{}` reaches all replicas", name(spreading.predicate))
-            }
-            // Only strengthened properties are left.
-            ProofClaim::Never(_) | ProofClaim::Snapshots(..) => {
-                "the body of a property has no match, even at different times".to_string()
-            }
-        }
-    }
+/// Returns the conjuncts of an inductive invariant that the user has not written, but could.
+fn describe_guessed_invariants(prover: &Prover<'_>, outline: &Outline) -> Vec<String> {
+    let Prover { context: Context { program, rules, .. }, ledger, guesser, .. } = prover;
+    let mut stated = cubes::key_violations(program, rules);
+    stated.extend(ledger.ids().filter_map(|claim| ledger.forbidden_cube(claim)));
+    stated.extend(cubes::dead_facts(rules));
+    stated.extend(rules.restated_lemmas.values().cloned());
+    stated.extend(rules.static_lemmas.values().cloned());
+    stated.extend_from_slice(guesser.routine.as_deref().unwrap_or_default());
+    stated.extend(rules.hints_of(HintKind::States).cloned());
+    outline
+        .cubes
+        .values()
+        .filter(|cube| !stated.contains(cube) && cubes::is_writable(cube, program, rules))
+        .map(|cube| ledger.describe_forbidden(cube))
+        .collect()
 }

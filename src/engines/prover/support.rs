@@ -6,7 +6,7 @@
 //! [check of a certificate](crate::certificate) off the assertions, so both state the same theorem.
 //!
 //! **Soundness.** An assumption may be left out of a theorem only if the proof holds without it.
-//! It can enter a proof in four ways, and [`Prover::used_assumptions`] looks for each:
+//! It can enter a proof in four ways, and [`Support::assumptions`] looks for each:
 //!
 //! 1. It is the [source](AxiomSource::Assumption) of an axiom.
 //! 2. It says that a predicate is shared, which the translation builds into that predicate and
@@ -15,18 +15,61 @@
 //! 4. It says that inputs end, which every rule about fair runs takes for granted.
 
 use crate::claims::outline::Outline;
-use crate::claims::{ClaimEvidence, ClaimId, ProofClaim, Prover};
-use crate::confluence::BY_POLARITY;
+use crate::claims::{ClaimEntry, ClaimEvidence, ClaimId, Ledger, ProofClaim, RuleName};
+use crate::context::Context;
+use crate::cubes;
+use crate::rule::Prover;
 use crate::translate::rules::{
     ClauseLiteral, PredicateId, ProofAssumption, Statement, TimeDomain, predicate_of,
 };
-use crate::{FaultCoverage, ProofBasis};
+use classifier::Theorem;
 use classifier::proof_rule::{ProofRule, ProofRules};
-use dedalus::program::Feature;
-use dedalus::program::cube::Cube;
-use smt::instantiation::Refutation;
+use dedalus::program::{Feature, RelationId};
+use itertools::Itertools as _;
 use smt::terms::{Axiom, AxiomSource, SmtTerm, TermHead};
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+/// The faults under which a proved property also holds, in any number.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct FaultCoverage {
+    /// Messages are lost.
+    pub omissions: bool,
+    /// Nodes stop.
+    pub crashes: bool,
+    /// Messages are duplicated.
+    pub duplications: bool,
+    /// Nodes restart.
+    pub restarts: bool,
+}
+
+/// What a proof rests on.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct ProofBasis {
+    /// The assumptions that it uses.
+    pub assumptions: BTreeSet<ProofAssumption>,
+    /// The proof rules that it uses.
+    pub rules: ProofRules,
+    /// The indices of the other properties and the lemmas of the program that it uses.
+    pub properties: Vec<usize>,
+    /// The lemmas that were guessed for it, each as `never` and a body.
+    pub lemmas: Vec<String>,
+    /// The guessed conjuncts of its inductive invariant, each as `never` and a body.
+    pub invariants: Vec<String>,
+    /// Why it follows by rules such as catch-up or quiescence, in words.
+    pub reasons: Vec<String>,
+    /// The relations on which it shows that all runs agree.
+    pub agreed: Vec<RelationId>,
+    /// The faults that it covers.
+    pub coverage: FaultCoverage,
+}
+
+impl ProofBasis {
+    /// Returns the theorem that an answer cites for the goal.
+    pub fn theorem(&self) -> Theorem {
+        Theorem::Proof(self.rules)
+    }
+}
 
 /// What a [`ProofBasis`] is for.
 #[derive(Clone, Copy)]
@@ -39,14 +82,12 @@ pub(crate) enum ProvedGoal<'c> {
 }
 
 /// What the proof of one claim uses directly.
-#[derive(Debug, Clone, Default)]
+#[derive(Debug, Clone)]
 pub(crate) struct Justification {
-    /// `None` for an argument that only passes on the results of other claims.
-    pub rule: Option<ProofRule>,
+    pub rule: RuleName,
+    pub outline: Outline,
     /// The claims that it uses, in full or as induction hypotheses.
     pub claims: BTreeSet<ClaimId>,
-    /// The outline of a proof from obligations about steps.
-    pub outline: Option<Outline>,
     /// The sources of its axioms.
     sources: BTreeSet<AxiomSource>,
     /// The names of the functions in these axioms.
@@ -54,24 +95,20 @@ pub(crate) struct Justification {
 }
 
 impl Justification {
-    /// Starts a justification by a rule, without any axioms so far.
-    pub(crate) fn by(rule: ProofRule) -> Self {
-        Justification { rule: Some(rule), ..Justification::default() }
-    }
-
-    /// Returns the justification by an argument without a query.
-    pub(crate) fn by_argument(reason: &str, premises: &[ClaimId]) -> Self {
-        Justification {
-            rule: (reason == BY_POLARITY).then_some(ProofRule::TemporalPolarity),
-            claims: premises.iter().copied().collect(),
-            ..Justification::default()
-        }
-    }
-
-    /// Starts a justification by obligations about steps, without any axioms so far.
-    pub(crate) fn by_steps(rule: ProofRule, outline: Outline) -> Self {
+    /// Starts a justification, without any axioms so far.
+    pub(crate) fn new(rule: RuleName, outline: Outline) -> Self {
         let claims = outline.needs.iter().copied().collect();
-        Justification { claims, outline: Some(outline), ..Justification::by(rule) }
+        Justification { rule, outline, claims, sources: BTreeSet::new(), symbols: BTreeSet::new() }
+    }
+
+    /// Returns what the proof of an entry uses directly.
+    pub(crate) fn of(entry: &ClaimEntry) -> Self {
+        let ClaimEvidence { rule, outline, queries, .. } = entry.proof();
+        let mut justification = Justification::new(*rule, outline.clone());
+        for axiom in queries.iter().flat_map(|(_, refutation)| refutation.used_axioms()) {
+            justification.add_axiom(axiom);
+        }
+        justification
     }
 
     /// Records that a query asserts an instance of an axiom.
@@ -89,40 +126,74 @@ impl Justification {
         axiom.premise.visit(add_symbol);
         axiom.conclusion.visit(add_symbol);
     }
-
-    fn with_refutations<'r>(mut self, refutations: impl Iterator<Item = &'r Refutation>) -> Self {
-        for axiom in refutations.flat_map(Refutation::used_axioms) {
-            self.add_axiom(axiom);
-        }
-        self
-    }
 }
 
-/// Everything that a proof uses.
-pub(crate) struct Support {
-    /// The claims with their justifications. This includes the claims of the goal itself.
+/// Follows the proof of a goal through all claims that it uses, including its own.
+pub(crate) fn follow_proof(
+    goal: ProvedGoal<'_>,
+    mut justify: impl FnMut(ClaimId) -> Justification,
+) -> BTreeMap<ClaimId, Justification> {
+    let mut worklist = match goal {
+        ProvedGoal::Property(claim) => vec![claim],
+        ProvedGoal::Confluence(claims) | ProvedGoal::Hint(claims) => claims.to_vec(),
+    };
+    let mut claims = BTreeMap::new();
+    while let Some(claim) = worklist.pop() {
+        claims.entry(claim).or_insert_with(|| {
+            let justification = justify(claim);
+            worklist.extend(&justification.claims);
+            justification
+        });
+    }
+    claims
+}
+
+/// Returns the assumptions of a hint whose proof uses these claims, and axioms with these sources.
+pub(crate) fn assumptions_of_hint(
+    prover: &mut Prover<'_>,
+    claims: &[ClaimId],
+    sources: BTreeSet<AxiomSource>,
+) -> BTreeSet<ProofAssumption> {
+    let mut assumptions = Support::collect(prover, ProvedGoal::Hint(claims)).assumptions();
+    for (index, (assumption, _)) in prover.context.rules.assumptions.iter().enumerate() {
+        if sources.contains(&AxiomSource::Assumption(index)) {
+            assumptions.insert(assumption.clone());
+        }
+    }
+    assumptions
+}
+
+/// Everything that the proof of a goal uses.
+pub(crate) struct Support<'s> {
+    pub ledger: &'s Ledger<'s>,
+    pub goal: ProvedGoal<'s>,
+    /// The result of [`follow_proof`].
     pub claims: BTreeMap<ClaimId, Justification>,
 }
 
-impl Support {
-    /// Follows the proof of a goal through all claims that it uses.
-    pub(crate) fn new(
-        goal: ProvedGoal<'_>,
-        mut justify: impl FnMut(ClaimId) -> Justification,
-    ) -> Self {
-        let mut worklist = match goal {
-            ProvedGoal::Property(claim) => vec![claim],
-            ProvedGoal::Confluence(claims) | ProvedGoal::Hint(claims) => claims.to_vec(),
-        };
-        let mut claims = BTreeMap::new();
-        while let Some(claim) = worklist.pop() {
-            claims.entry(claim).or_insert_with(|| {
-                let justification = justify(claim);
-                worklist.extend(&justification.claims);
-                justification
-            });
-        }
-        Support { claims }
+impl<'s> Support<'s> {
+    /// Returns the support of a goal that this attempt has proved. For a certificate, refutations
+    /// from the axioms about runs are first reduced to unsatisfiable cores.
+    pub(crate) fn collect(prover: &'s mut Prover<'_>, goal: ProvedGoal<'s>) -> Self {
+        let Prover { context, ledger, meter, .. } = prover;
+        let claims = follow_proof(goal, |claim| {
+            if let Some(evidence) = &mut ledger[claim].evidence
+                && evidence.rule.is(ProofRule::RunAxioms)
+                && context.limits.certifies
+                && let Some(refutation) = Arc::get_mut(&mut evidence.queries[0].1)
+            {
+                meter.trim(refutation, context.limits.query);
+            }
+            Justification::of(&ledger[claim])
+        });
+        Support { ledger, goal, claims }
+    }
+
+    /// Returns the assumptions, rules and faults of the proof, without any explanations.
+    pub(crate) fn basis(&self) -> ProofBasis {
+        let assumptions = self.assumptions();
+        let coverage = self.covered_faults(&assumptions);
+        ProofBasis { assumptions, rules: self.rules(), coverage, ..ProofBasis::default() }
     }
 
     fn uses(&self, source: AxiomSource) -> bool {
@@ -130,216 +201,136 @@ impl Support {
     }
 
     fn rules(&self) -> ProofRules {
-        let used = self.claims.values().filter_map(|justification| justification.rule);
-        let needs_no_rule = used.clone().next().is_none();
-        if needs_no_rule {
+        let used = self.claims.values().map(|justification| justification.rule.cited());
+        let used = ProofRules::from_iter(used.filter(|&rule| rule != ProofRule::Dependencies));
+        if used == ProofRules::default() {
             ProofRules::from_iter([ProofRule::Dependencies])
         } else {
-            used.collect()
-        }
-    }
-}
-
-impl Prover<'_> {
-    /// Returns what the proof of a claim uses directly.
-    pub(crate) fn justification(&self, claim: ClaimId) -> Justification {
-        let evidence = self.entries[claim].evidence.as_ref();
-        let (start, queries) = match evidence.expect("internal error: a claim without a proof") {
-            ClaimEvidence::Argument { reason, premises } => {
-                return Justification::by_argument(reason, premises);
-            }
-            ClaimEvidence::Query(refutation) => {
-                let only = std::iter::once(&**refutation);
-                return Justification::by(ProofRule::RunAxioms).with_refutations(only);
-            }
-            ClaimEvidence::CatchUp(queries) => (Justification::by(ProofRule::CatchUp), queries),
-            ClaimEvidence::Steps(outline, queries) => (
-                Justification::by_steps(self.rule_of(claim, outline), Outline::clone(outline)),
-                queries,
-            ),
-        };
-        start.with_refutations(queries.iter().map(|(_, refutation)| &**refutation))
-    }
-
-    /// Returns the rule by which an outline proves a claim.
-    pub(crate) fn rule_of(&self, claim: ClaimId, outline: &Outline) -> ProofRule {
-        if self.forbidden_cube(claim).is_some() {
-            ProofRule::Induction
-        } else if outline.measures.is_some() {
-            ProofRule::Quiescence
-        } else {
-            ProofRule::CommutingUpdates
+            used
         }
     }
 
-    /// Returns the support of a goal that this attempt has proved. For a certificate, the
-    /// refutations are first reduced to unsatisfiable cores.
-    pub(crate) fn collect_support(&mut self, goal: ProvedGoal<'_>) -> Support {
-        Support::new(goal, |claim| {
-            if let Some(ClaimEvidence::Query(refutation)) = &mut self.entries[claim].evidence
-                && self.limits.certifies
-            {
-                let work = refutation.trim(self.limits.query, self.budget);
-                self.spend(work);
-            }
-            self.justification(claim)
-        })
+    /// Whether it uses a rule of which nothing is known here, so that we must assume the worst.
+    fn has_own_rule(&self) -> bool {
+        self.claims.values().any(|it| matches!(it.rule, RuleName::Own { .. }))
     }
 
-    /// Returns the assumptions, rules and faults of a proof, without any explanations.
-    pub(crate) fn basis_of(&self, goal: ProvedGoal<'_>, support: &Support) -> ProofBasis {
-        let assumptions = self.used_assumptions(goal, support);
-        let coverage = self.covered_faults(goal, support, &assumptions);
-        ProofBasis { assumptions, rules: support.rules(), coverage, ..ProofBasis::default() }
-    }
-
-    /// Returns the assumptions of a hint whose proof uses these claims, and axioms with these
-    /// sources.
-    pub(crate) fn assumptions_of_hint(
-        &mut self,
-        claims: &[ClaimId],
-        sources: BTreeSet<AxiomSource>,
-    ) -> BTreeSet<ProofAssumption> {
-        let goal = ProvedGoal::Hint(claims);
-        let support = self.collect_support(goal);
-        let mut assumptions = self.used_assumptions(goal, &support);
-        for (index, (assumption, _)) in self.rules.assumptions.iter().enumerate() {
-            if sources.contains(&AxiomSource::Assumption(index)) {
-                assumptions.insert(assumption.clone());
-            }
-        }
-        assumptions
-    }
-
-    /// Returns the predicates on which a goal and the claims of its support depend.
-    fn cone_of(&self, goal: ProvedGoal<'_>, support: &Support) -> BTreeSet<PredicateId> {
-        let claims = support.claims.keys().map(|&claim| &self.entries[claim].claim);
+    /// Returns the predicates on which the goal and the claims depend.
+    fn cone(&self) -> BTreeSet<PredicateId> {
+        let context = self.ledger.context;
+        let claims = self.claims.keys().map(|&claim| &self.ledger[claim].claim);
         let mut roots: Vec<PredicateId> = claims.flat_map(ProofClaim::predicates).collect();
-        match goal {
-            ProvedGoal::Property(_) => {}
-            ProvedGoal::Confluence(_) => roots.extend(self.output_predicates()),
-            // The steps of the transition system can read any predicate.
-            ProvedGoal::Hint(_) => roots.extend(PredicateId::range(self.rules.predicates.len())),
+        if let ProvedGoal::Confluence(_) = self.goal {
+            roots.extend(context.output_predicates());
         }
-        self.structure.cone(roots)
+        // The steps of the transition system can read any predicate.
+        if matches!(self.goal, ProvedGoal::Hint(_)) || self.has_own_rule() {
+            roots.extend(PredicateId::range(context.rules.predicates.len()));
+        }
+        context.structure.cone(roots)
     }
 
-    fn needs_fairness(&self, goal: ProvedGoal<'_>) -> bool {
-        match goal {
-            ProvedGoal::Property(claim) => self.is_about_fair_runs(claim),
+    fn needs_fairness(&self) -> bool {
+        match self.goal {
+            ProvedGoal::Property(claim) => self.ledger.is_about_fair_runs(claim),
             ProvedGoal::Confluence(_) => true,
             ProvedGoal::Hint(_) => false,
         }
     }
 
-    pub(crate) fn used_assumptions(
-        &self,
-        goal: ProvedGoal<'_>,
-        support: &Support,
-    ) -> BTreeSet<ProofAssumption> {
-        let read = self.predicates_read_by(goal, support);
+    pub(crate) fn assumptions(&self) -> BTreeSet<ProofAssumption> {
+        let Context { program, rules, .. } = self.ledger.context;
+        let read = self.predicates_read();
         let mut assumptions = BTreeSet::new();
-        for (index, (assumption, statement)) in self.rules.assumptions.iter().enumerate() {
+        for (index, (assumption, statement)) in rules.assumptions.iter().enumerate() {
             let is_built_in =
                 matches!(statement, Statement::Shared(shared) if read.contains(shared));
-            if is_built_in || support.uses(AxiomSource::Assumption(index)) {
+            if is_built_in || self.uses(AxiomSource::Assumption(index)) {
                 assumptions.insert(assumption.clone());
             }
         }
 
-        let outlines = support.claims.values().flat_map(|justification| &justification.outline);
-        assumptions.extend(outlines.filter_map(|outline| outline.order.clone()));
-        if self.needs_fairness(goal) {
-            assumptions.extend(self.finite_inputs());
+        assumptions.extend(self.claims.values().filter_map(|it| it.outline.order.clone()));
+        if self.needs_fairness() {
+            // Each claim about fair runs takes for granted that the `may` rules with a limit stop.
+            let finite = program.environment.inputs.iter().positions(|rule| rule.limit.is_some());
+            assumptions.extend(finite.map(ProofAssumption::FiniteInputs));
         }
         assumptions
     }
 
-    /// Returns the predicates on which a proof's claims, axioms and invariants depend.
-    fn predicates_read_by(&self, goal: ProvedGoal<'_>, support: &Support) -> BTreeSet<PredicateId> {
-        let mut read = self.cone_of(goal, support);
-        for (index, (_, statement)) in self.rules.assumptions.iter().enumerate() {
+    /// Returns the predicates on which the claims, axioms and invariants depend.
+    fn predicates_read(&self) -> BTreeSet<PredicateId> {
+        let context @ Context { rules, structure, .. } = self.ledger.context;
+        let mut read = self.cone();
+        for (index, (_, statement)) in rules.assumptions.iter().enumerate() {
             if let Statement::Never(body) = statement
-                && support.uses(AxiomSource::Assumption(index))
+                && self.uses(AxiomSource::Assumption(index))
             {
-                read.extend(self.structure.cone(body.iter().filter_map(ClauseLiteral::predicate)));
+                read.extend(structure.cone(body.iter().filter_map(ClauseLiteral::predicate)));
             }
         }
 
-        for (&claim, justification) in &support.claims {
+        for (&id, Justification { rule, outline, symbols, .. }) in &self.claims {
             // A query can have axioms about rules on which its claim does not depend.
-            let mentioned = self.rules.predicates_where(|predicate| {
+            let mentioned = rules.predicates_where(|predicate| {
                 predicate.time == TimeDomain::Static
-                    && justification.symbols.contains(&format!("r.{}", predicate.name))
+                    && symbols.contains(&format!("r.{}", predicate.name))
             });
-            read.extend(self.structure.cone(mentioned));
+            read.extend(structure.cone(mentioned));
 
-            let entry = &self.entries[claim];
-            if matches!(entry.claim, ProofClaim::Confluence(_))
-                || justification.rule == Some(ProofRule::CatchUp)
-            {
-                read.extend(self.global_cone(
-                    entry.claim.predicates().into_iter().chain(self.optional_inputs()),
-                ));
+            // Rules about steps also read the guards of inputs, and what cancels timers.
+            let claim = &self.ledger[id].claim;
+            let compares_runs =
+                matches!(claim, ProofClaim::Confluence(_)) || rule.is(ProofRule::CatchUp);
+            if compares_runs || !rule.is(ProofRule::RunAxioms) {
+                let mut roots = claim.predicates();
+                roots.extend(outline.cubes.values().flat_map(cubes::tables).map(|(_, read)| read));
+                if compares_runs {
+                    roots.extend(context.optional_inputs());
+                }
+                read.extend(rules.global_cone(roots));
             }
-            let Some(outline) = &justification.outline else { continue };
-            let mut roots = entry.claim.predicates();
-            for ((_, predicate), _) in outline.cubes.values().flat_map(Cube::atoms) {
-                roots.push(*predicate);
-            }
-            let follows_arrivals = true;
-            read.extend(self.rules.dependencies(roots, &BTreeSet::new(), follows_arrivals));
         }
         read
     }
 
-    /// Returns what each claim about fair runs takes for granted: that the `may` rules with a limit
-    /// stop at some time.
-    fn finite_inputs(&self) -> impl Iterator<Item = ProofAssumption> {
-        let inputs = self.task.program.environment.inputs.iter().enumerate();
-        inputs
-            .filter(|(_, rule)| rule.limit.is_some())
-            .map(|(index, _)| ProofAssumption::FiniteInputs(index))
-    }
-
-    fn covered_faults(
-        &self,
-        goal: ProvedGoal<'_>,
-        support: &Support,
-        assumptions: &BTreeSet<ProofAssumption>,
-    ) -> FaultCoverage {
-        let program = self.task.program;
+    fn covered_faults(&self, assumptions: &BTreeSet<ProofAssumption>) -> FaultCoverage {
+        let program = self.ledger.context.program;
         let declared = FaultCoverage {
             omissions: program.has(Feature::Omissions),
             crashes: program.has(Feature::Crashes),
             duplications: program.has(Feature::Duplications),
             restarts: program.has(Feature::Restarts),
         };
-        if self.needs_fairness(goal) {
+        if self.needs_fairness() {
             // A proof about fair runs covers only declared faults, and never crashes.
             return FaultCoverage { crashes: false, ..declared };
         }
 
-        if support.rules().contains(ProofRule::CatchUp) {
+        if self.rules().contains(ProofRule::CatchUp) {
             return FaultCoverage::default();
         }
 
         // An eventual property that needs no fairness is a lemma with `notin`. It is about whole
         // runs, and a run with faults is only the beginning of one.
-        if let ProvedGoal::Property(claim) = goal
-            && self.property_of(claim).is_some_and(|property| property.kind.is_eventual())
+        if let ProvedGoal::Property(claim) = self.goal
+            && self.ledger.property_of(claim).is_some_and(|property| property.kind.is_eventual())
         {
             return FaultCoverage::default();
         }
 
+        if self.has_own_rule() {
+            return declared;
+        }
+
         // An invariant also holds under undeclared faults, unless its proof uses their absence.
         let crashed = program.environment.crashed.map(predicate_of);
-        let reads_crashes =
-            crashed.is_some_and(|crashed| self.cone_of(goal, support).contains(&crashed));
+        let reads_crashes = crashed.is_some_and(|crashed| self.cone().contains(&crashed));
         FaultCoverage {
             omissions: declared.omissions || !assumptions.contains(&ProofAssumption::Fifo),
             crashes: declared.crashes || !reads_crashes,
-            duplications: declared.duplications || !support.uses(AxiomSource::NoDuplicates),
+            duplications: declared.duplications || !self.uses(AxiomSource::NoDuplicates),
             restarts: declared.restarts,
         }
     }

@@ -25,7 +25,7 @@ use crate::translate::rules::{
     PredicateKind, PredicateStructure, TimeDomain, predicate_of,
 };
 use crate::translate::sorts::overloaded;
-use crate::translate::views::{Views, basis, is_role};
+use crate::translate::views::{Views, basis};
 use dedalus::program::Program;
 use dedalus::program::cube::{Aspect, Cube, RelationAspect};
 use smt::terms::{AxiomSource, SmtOperator, SmtTerm};
@@ -129,10 +129,9 @@ impl SymbolicSystem {
             .roles
             .iter()
             .map(|&role| predicate_of(role))
-            .filter(|&role| is_role(rules, role));
+            .filter(|&role| rules.is_role(role));
         let roots = wanted.iter().copied().chain(rules.restarts).chain([rules.node]).chain(roles);
-        let follows_arrivals = true;
-        let cone = encoding.program.dependencies(roots, &BTreeSet::new(), follows_arrivals);
+        let cone = encoding.program.global_cone(roots);
         if !wanted
             .iter()
             .all(|&predicate| can_describe(&encoding.program, &encoding.structure, predicate))
@@ -497,8 +496,7 @@ pub(crate) fn can_describe(
     root: PredicateId,
 ) -> bool {
     let predicates = &rules.predicates;
-    let follows_arrivals = true;
-    let cone = rules.dependencies([root], &BTreeSet::new(), follows_arrivals);
+    let cone = rules.global_cone([root]);
     cone.into_iter().all(|predicate| match predicates[predicate].time {
         TimeDomain::Static => true,
         TimeDomain::Global => predicates[predicate].kind != PredicateKind::Arbitrary,

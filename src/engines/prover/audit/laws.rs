@@ -9,7 +9,7 @@ use super::model::{EncodingModel, IndexedEncoding, Unevaluable};
 use super::transitions::{
     GivenRows, Inbox, are_known_to_differ, at_node, static_rows, stored_before,
 };
-use crate::claims::Prover;
+use crate::context::Context;
 use crate::encoding::simplified;
 use crate::instances::trace::RandomRun;
 use crate::rules::catch_up::law::{Law, moments};
@@ -34,8 +34,9 @@ fn moment_of(index: usize) -> Value {
 }
 
 impl<'t> LawChecker<'t> {
-    pub(super) fn new(prover: &'t Prover<'t>) -> Self {
-        let mut theory = StepTheory::new(prover, &prover.global_cone(prover.output_predicates()));
+    pub(super) fn new(context: &'t Context<'t>) -> Self {
+        let mut theory =
+            StepTheory::new(context, &context.rules.global_cone(context.output_predicates()));
         let mut laws = [theory.laws_of_one_run(), theory.laws_of_moments()].concat();
         laws.retain(|law| simplified(law.premise.clone()).is_some());
 

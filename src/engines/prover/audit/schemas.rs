@@ -6,13 +6,14 @@
 
 use super::MAX_RUN_WORK;
 use crate::axioms::{RunSetting, SymbolicRun, integer_variable, late, now, with_background_axioms};
-use crate::claims::Prover;
+use crate::context::{Context, ProofTask, covers_fair_runs};
 use crate::instances::trace::{RANDOM_STEPS, RandomRun};
+use crate::meter::Meter;
+use crate::rations::ProofLimits;
 use crate::translate::rules::{
     ClausalProgram, ClauseAtom, PredicateId, PredicateKind, TimeDomain, predicate_of,
 };
 use crate::translate::sorts::overloaded;
-use crate::{ProofLimits, ProofTask, covers_fair_runs};
 use dedalus::program::{DeliveryOrder, Fact, Feature, NodeId, Program, Promise, RelationId, Value};
 use rand::rngs::ChaCha8Rng;
 use rand::{RngExt as _, SeedableRng as _};
@@ -22,7 +23,7 @@ use semantics::facts::SortedFacts as _;
 use semantics::snapshot::located;
 use smt::ground::with_fresh_context;
 use smt::instantiation::{PortfolioEntry, QueryLimits, QueryResult};
-use smt::terms::{Axiom, SmtTerm, Sort, Theory, Trigger};
+use smt::terms::{Axiom, SmtTerm, Sort, Trigger};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A run with more facts is not checked.
@@ -62,17 +63,16 @@ fn check_trace(
     work: u64,
     budget: &Budget,
 ) -> Result<(), String> {
-    let theory = Theory::read(task.theory);
-    let mut prover = Prover::new(task, &theory, ProofLimits { work, ..ProofLimits::FIRST }, budget);
+    let context = Context::new(task, ProofLimits { work, ..ProofLimits::FIRST }, budget);
 
-    let mut axioms = axioms_with_trace(&prover, trace);
+    let mut axioms = axioms_with_trace(&context, trace);
     for axiom in &mut axioms {
         axiom.is_lazy = false;
         axiom.cost /= COST_DIVISOR;
     }
 
     let limits = QueryLimits { work, max_cost: Some(MAX_COST) };
-    match prover.refute(vec![PortfolioEntry::only(axioms)], limits) {
+    match Meter::new(context.limits, budget).refute(vec![PortfolioEntry::only(axioms)], limits) {
         QueryResult::Unsatisfiable(mut refutation) => {
             refutation.trim(work, budget);
             Err(refutation.script())
@@ -82,16 +82,16 @@ fn check_trace(
 }
 
 /// Returns the axioms about all predicates, together with those that describe a trace.
-fn axioms_with_trace(prover: &Prover<'_>, trace: &RandomRun) -> Vec<Axiom> {
-    let rules = &prover.rules;
+fn axioms_with_trace(context: &Context<'_>, trace: &RandomRun) -> Vec<Axiom> {
+    let rules = &context.rules;
     let is_fair = trace.cycle_start.is_some();
-    let setting = prover.any_run_setting(rules, &prover.structure);
+    let setting = context.any_run_setting(rules, &context.structure);
     // Unless it is fair, the run is *cut off*: all steps after the end of the trace are idle.
     let run = SymbolicRun::new(RunSetting { is_fair, is_cut_off: !is_fair, ..setting });
 
     run.request_all_ever_axioms();
 
-    let description = TraceEncoder::new(prover.task.program, rules, &run, trace).into_axioms();
+    let description = TraceEncoder::new(context.program, rules, &run, trace).into_axioms();
     let all_predicates: BTreeSet<PredicateId> =
         PredicateId::range(rules.predicates.len()).collect();
     with_background_axioms(description, &run, &all_predicates)

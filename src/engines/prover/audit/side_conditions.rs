@@ -1,12 +1,10 @@
 //! Tests the *side conditions* of a proof: what it takes from the static analysis of the rules
 //! without proving it, such as that a relation never loses a fact.
 
-use crate::ProofTask;
-use crate::claims::Prover;
-use crate::confluence::trusts_polarity;
+use crate::confluence::arguments::trusts_polarity;
+use crate::context::{Context, ProofTask};
 use crate::instances::trace::{MAX_ROUNDS, RandomRun, agree, facts_of};
 use crate::translate::rules::PredicateId;
-use crate::translate::views::brief_predicates;
 use classifier::polarity::Settling;
 use dedalus::program::{Program, RelationId};
 use semantics::StepRecord;
@@ -26,16 +24,16 @@ pub(super) enum SideCondition {
 
 type SideConditions = BTreeSet<(RelationId, SideCondition)>;
 
-/// Returns the conditions that a proof of a task may rest on. `prover` is `None` if the proof uses
+/// Returns the conditions that a proof of a task may rest on. `context` is `None` if the proof uses
 /// the analysis alone.
-pub(super) fn assumed_by(task: ProofTask<'_>, prover: Option<&Prover<'_>>) -> SideConditions {
+pub(super) fn assumed_by(task: ProofTask<'_>, context: Option<&Context<'_>>) -> SideConditions {
     let program = task.program;
     let mut conditions = SideConditions::new();
     if trusts_polarity(program, &task.analysis.polarity) {
         add_from_analysis(task, &mut conditions);
     }
-    if let Some(prover) = prover {
-        add_from_translation(prover, &mut conditions);
+    if let Some(context) = context {
+        add_from_translation(context, &mut conditions);
     }
 
     // Confluence is a conclusion and not an assumption, but it can be tested in the same way.
@@ -85,14 +83,14 @@ fn add_from_analysis(
 }
 
 /// Adds the conditions that decide which axiom schemas apply to each relation.
-fn add_from_translation(prover: &Prover<'_>, conditions: &mut SideConditions) {
-    let brief = brief_predicates(&prover.rules);
-    for predicate in PredicateId::range(prover.task.program.relations.len()) {
+fn add_from_translation(context: &Context<'_>, conditions: &mut SideConditions) {
+    let brief = context.rules.brief_predicates();
+    for predicate in PredicateId::range(context.program.relations.len()) {
         for (condition, is_claimed) in [
-            (SideCondition::Grows, prover.structure.grows[predicate]),
-            (SideCondition::SameAtEachStep, prover.structure.is_deterministic[predicate]),
+            (SideCondition::Grows, context.structure.grows[predicate]),
+            (SideCondition::SameAtEachStep, context.structure.is_deterministic[predicate]),
             (SideCondition::EventuallyEmpty, brief.contains(&predicate)),
-            (SideCondition::Finite, prover.structure.is_finite[predicate]),
+            (SideCondition::Finite, context.structure.is_finite[predicate]),
         ] {
             if is_claimed {
                 conditions.insert((RelationId(predicate.0), condition));

@@ -2,14 +2,13 @@
 //! that the audit finds them.
 
 use super::{Audit, ProofOrigin, audit_proof, examine, network};
-use crate::claims::Prover;
+use crate::ProofLimits;
+use crate::context::{Context, ProofTask};
 use crate::theory::RUNS;
 use crate::translate::rules::{NormalClause, PredicateStructure};
-use crate::{ProofLimits, ProofTask};
 use classifier::analyze;
 use dedalus::program::{Program, RuleKind};
 use semantics::budget::Budget;
-use smt::terms::Theory;
 
 /// All rules depend on `heavy`, which needs a weight from 51 to 89. But random instances only have
 /// weights that the program mentions, or 1, 2 or 102.
@@ -43,20 +42,15 @@ fn audit(
     spoil: impl FnOnce(&mut Vec<NormalClause>),
 ) -> Result<Audit, String> {
     let analysis = analyze(program);
-    let theory = Theory::read(RUNS);
     let budget = Budget::default();
     let task =
         ProofTask { program, analysis: &analysis, properties: &[], outcome: false, theory: RUNS };
 
-    let mut prover = Prover::new(
-        ProofTask { program: translated, ..task },
-        &theory,
-        ProofLimits::FIRST,
-        &budget,
-    );
-    spoil(&mut prover.rules.clauses);
-    prover.structure = PredicateStructure::new(&prover.rules);
-    examine(task, Some(&prover), &budget)
+    let mut context =
+        Context::new(ProofTask { program: translated, ..task }, ProofLimits::FIRST, &budget);
+    spoil(&mut context.rules.clauses);
+    context.structure = PredicateStructure::new(&context.rules);
+    examine(task, Some(&context), &budget)
 }
 
 #[test]
@@ -191,7 +185,6 @@ fn a_false_law_of_catch_up_is_found() {
     );
     program.faults.restarts = 0;
     let analysis = analyze(&program);
-    let theory = Theory::read(RUNS);
     let budget = Budget::default();
     let task = ProofTask {
         program: &program,
@@ -203,7 +196,7 @@ fn a_false_law_of_catch_up_is_found() {
 
     let audit = |skipped_obligation| {
         let limits = ProofLimits { skipped_obligation, ..ProofLimits::FIRST };
-        examine(task, Some(&Prover::new(task, &theory, limits, &budget)), &budget).err()
+        examine(task, Some(&Context::new(task, limits, &budget)), &budget).err()
     };
     assert_eq!(audit(None), None);
     for mistake in ["earlier steps", "further members"] {

@@ -6,18 +6,23 @@ use super::{CertificateContents, CertificateFlaw, CertificateQuery, Header, Meth
 use crate::claims::lemma::{self, Lemma, Spreading};
 use crate::claims::outline::Outline;
 use crate::claims::strengthen::Strengthening;
-use crate::claims::{ClaimEvidence, ClaimId, ProofClaim, Prover};
-use crate::rules::run_axioms::query::QueryExtent;
-use crate::support::{Justification, ProvedGoal, Support};
+use crate::claims::{ClaimEvidence, ClaimId, Ledger, ProofClaim};
+use crate::confluence::Dataflow;
+use crate::confluence::arguments::argument_from;
+use crate::context::{Context, ProofTask};
+use crate::cubes;
+use crate::obstacle::program_obstacle;
+use crate::rations::ProofLimits;
+use crate::rule::{Prover, Query};
+use crate::rules::catch_up::can_compare_runs;
+use crate::support::{Justification, ProvedGoal, Support, follow_proof};
 use crate::translate::rules::{PredicateId, TimeDomain};
-use crate::translate::views::is_role;
-use crate::{ProofLimits, ProofTask, covers_fair_runs, cubes, is_provable};
 use classifier::proof_rule::ProofRule;
 use petgraph::algo::has_path_connecting;
 use petgraph::graphmap::DiGraphMap;
 use semantics::budget::Budget;
 use smt::instantiation::axiom_definitions;
-use smt::terms::{Axiom, AxiomSource, Theory};
+use smt::terms::{Axiom, AxiomSource};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 
@@ -38,7 +43,6 @@ pub fn read(
     text: &str,
     budget: &Budget,
 ) -> Result<CertificateContents, CertificateFlaw> {
-    let theory = Theory::read(task.theory);
     let is_outdated = super::version::is_outdated(text)?;
     let sections = parse_sections(text)?;
 
@@ -49,7 +53,7 @@ pub fn read(
         let Header::Attempt { confluence } = start.header else {
             return Err(CertificateFlaw::in_line(start.line, "this claim belongs to no attempt"));
         };
-        if !start.queries.is_empty() || !is_provable(task, ProofLimits::FIRST) {
+        if !start.queries.is_empty() || program_obstacle(task, None).is_some() {
             return Err(CertificateFlaw::in_line(
                 start.line,
                 "this attempt does not fit the program",
@@ -57,9 +61,10 @@ pub fn read(
         }
 
         let task = ProofTask { outcome: confluence, ..task };
-        let prover = Prover::new(task, &theory, ProofLimits::FIRST, budget);
+        let context = Context::new(task, ProofLimits::FIRST, budget);
+        let prover = Prover::new(&context);
         let checker = AttemptChecker {
-            stated_count: prover.entries.len(),
+            stated_count: prover.ledger.entries.len(),
             prover,
             is_outdated,
             contents: &mut contents,
@@ -129,10 +134,11 @@ impl AttemptChecker<'_> {
 
         // The numbers that the certificate skips get a placeholder. Nothing can use it, because it
         // is never assumed.
-        while self.prover.entries.len() <= number.index() {
-            self.prover.add_claim(ProofClaim::Never(Lemma::new(&self.prover.rules, Vec::new())));
+        let Prover { context, ledger, .. } = &mut self.prover;
+        while ledger.entries.len() <= number.index() {
+            ledger.add_claim(ProofClaim::Never(Lemma::new(&context.rules, Vec::new())));
         }
-        self.prover.entries[number].claim = claim;
+        ledger[number].claim = claim;
         self.claims.push(number);
         Ok(())
     }
@@ -140,7 +146,8 @@ impl AttemptChecker<'_> {
     /// Returns the claim with this origin. Returns `None` if the prover would never make such a
     /// claim, because the queries for it might not mean what they should.
     fn derive_claim(&self, number: ClaimId, origin: &Origin) -> Option<ProofClaim> {
-        let rules = &self.prover.rules;
+        let Prover { context, ledger, .. } = &self.prover;
+        let rules = &context.rules;
         let is_local = |index: PredicateId| {
             rules
                 .predicates
@@ -150,20 +157,18 @@ impl AttemptChecker<'_> {
         let is_stated = |claim: ClaimId| claim.index() < self.stated_count;
 
         match *origin {
-            Origin::Property if is_stated(number) => {
-                Some(self.prover.entries[number].claim.clone())
-            }
+            Origin::Property if is_stated(number) => Some(ledger[number].claim.clone()),
             // A certificate must not replace a property by an easier claim.
             _ if is_stated(number) => None,
 
             Origin::Stronger(goal, is_exact, index) if is_stated(goal) => {
                 let mode = if is_exact { Strengthening::Exact } else { Strengthening::Loose };
-                self.prover.strengthen(goal, mode).into_iter().nth(index).map(ProofClaim::Never)
+                ledger.strengthen(goal, mode).into_iter().nth(index).map(ProofClaim::Never)
             }
-            Origin::SameAtRest => Some(ProofClaim::SameAtRest(self.prover.output_predicates())),
+            Origin::SameAtRest => Some(ledger.same_at_rest()),
             Origin::Guess(ref guess) => lemma::lemma(guess, rules).map(ProofClaim::Never),
             Origin::Spreads(predicate, among)
-                if among.is_none_or(|role| is_role(rules, role)) && is_local(predicate) =>
+                if among.is_none_or(|role| rules.is_role(role)) && is_local(predicate) =>
             {
                 Some(ProofClaim::Never(Lemma::from_spreading(
                     rules,
@@ -176,7 +181,7 @@ impl AttemptChecker<'_> {
                 exist.then(|| ProofClaim::Invariant(cube.clone()))
             }
             Origin::Confluence(ref claim)
-                if self.prover.can_compare_runs() && self.prover.is_well_formed(claim) =>
+                if can_compare_runs(context) && Dataflow::of(context).is_well_formed(claim) =>
             {
                 Some(ProofClaim::Confluence(claim.clone()))
             }
@@ -191,7 +196,7 @@ impl AttemptChecker<'_> {
         section: &Section<'_>,
     ) -> Result<(), CertificateFlaw> {
         let line = section.line;
-        if let Err(bound) = self.prover.budget.check() {
+        if let Err(bound) = self.prover.context.budget.check() {
             return Err(CertificateFlaw::in_line(line, format!("the limit `{bound}` was reached")));
         }
         let flaw =
@@ -200,7 +205,7 @@ impl AttemptChecker<'_> {
         let premises = match method {
             Method::Query | Method::CatchUp => None,
             Method::Argument(premises) => Some(premises),
-            Method::Steps(outline) => Some(&outline.needs),
+            Method::Steps(outline) | Method::Rule(_, outline) => Some(&outline.needs),
         };
         for &used in premises.into_iter().flatten() {
             if !self.claims.contains(&used) {
@@ -209,7 +214,7 @@ impl AttemptChecker<'_> {
             self.uses.push(ClaimUse { user: claim, used, is_hypothesis: false, line });
         }
         // A query may use any claim, and its assertions show which ones it does.
-        assume_only(&mut self.prover, premises.unwrap_or(&self.claims));
+        assume_only(&mut self.prover.ledger, premises.unwrap_or(&self.claims));
 
         let (mut justification, expected) = self.derive_queries(claim, method).map_err(flaw)?;
         if expected.len() != section.queries.len() {
@@ -217,7 +222,7 @@ impl AttemptChecker<'_> {
                 format!("has {} queries instead of {}", section.queries.len(), expected.len());
             return Err(flaw(&problem));
         }
-        for (axioms, commands) in expected.iter().zip(&section.queries) {
+        for (Query { axioms, .. }, commands) in expected.iter().zip(&section.queries) {
             for axiom in self.check_query(claim, axioms, commands, line)? {
                 justification.add_axiom(axiom);
             }
@@ -226,40 +231,39 @@ impl AttemptChecker<'_> {
         Ok(())
     }
 
-    /// Starts the justification of a claim, and returns it with the axioms of each query that the
-    /// claim needs. An argument needs none, and is checked here. An error continues the sentence
-    /// "claim 3 …".
+    /// Starts the justification of a claim, and returns it with the queries that the claim needs.
+    /// An argument needs none, and is checked here. An error continues the sentence "claim 3 …".
     fn derive_queries(
         &mut self,
         claim: ClaimId,
         method: &Method,
-    ) -> Result<(Justification, Vec<Vec<Axiom>>), &'static str> {
-        let prover = &mut self.prover;
-        let lacks_fairness =
-            prover.is_about_fair_runs(claim) && !covers_fair_runs(prover.task.program);
-        match method {
-            Method::Steps(outline) => {
-                let mut outline = Outline::clone(outline);
-                let queries = prover.outlined_queries(claim, &mut outline).ok_or(WRONG_METHOD)?;
-                Ok((Justification::by_steps(prover.rule_of(claim, &outline), outline), queries))
-            }
-            Method::CatchUp => {
-                let queries = prover.catch_up_queries(claim, &self.claims, QueryExtent::All);
-                let axioms = queries.ok_or(WRONG_METHOD)?.into_iter().map(|query| query.axioms);
-                Ok((Justification::by(ProofRule::CatchUp), axioms.collect()))
-            }
-            Method::Query if lacks_fairness => Err("needs fair runs without faults"),
-            Method::Query => {
-                let axioms = prover.query(claim, &self.claims, QueryExtent::All);
-                Ok((Justification::by(ProofRule::RunAxioms), vec![axioms]))
-            }
+    ) -> Result<(Justification, Vec<Query>), &'static str> {
+        let ledger = &self.prover.ledger;
+        let mut outline = match method {
+            Method::Query | Method::CatchUp => Outline::default(),
+            Method::Steps(outline) | Method::Rule(_, outline) => Outline::clone(outline),
             Method::Argument(premises) => {
-                let reason = prover.argument_from(claim, premises);
-                let reason = reason.ok_or("does not follow without a query")?;
-                self.contents.unchecked.push(format!("{}: {reason}", prover.describe(claim)));
-                Ok((Justification::by_argument(reason, premises), Vec::new()))
+                let ClaimEvidence { rule, outline, reason, .. } =
+                    argument_from(ledger, claim, premises)
+                        .ok_or("does not follow without a query")?;
+                let reason = reason.unwrap_or_default();
+                self.contents.unchecked.push(format!("{}: {reason}", ledger.describe(claim)));
+                return Ok((Justification::new(rule, outline), Vec::new()));
             }
+        };
+
+        let mut rule = method.rule(ledger, claim).ok_or(WRONG_METHOD)?;
+        if !rule.applies(ledger, claim) {
+            let is_query = matches!(method, Method::Query);
+            return Err(if is_query { "needs fair runs without faults" } else { WRONG_METHOD });
         }
+        let queries =
+            rule.obligations(&mut self.prover, claim, &mut outline).ok_or(WRONG_METHOD)?;
+        // The rule may need claims that the certificate has not listed.
+        if !self.prover.ledger.unproved_among(&outline.needs).is_empty() {
+            return Err(WRONG_METHOD);
+        }
+        Ok((Justification::new(rule.name(), outline), queries))
     }
 
     /// Checks that `commands` only define `axioms`, name terms, and assert instances of the axioms.
@@ -331,14 +335,18 @@ impl AttemptChecker<'_> {
     /// answer of `prove`, the first attempt that proves a goal counts.
     fn record_results(self) {
         let AttemptChecker { mut prover, contents, claims, justifications, .. } = self;
-        assume_only(&mut prover, &claims);
+        assume_only(&mut prover.ledger, &claims);
+        let Prover { context, ledger, .. } = &prover;
         let mut record = |property: Option<usize>, goal: ProvedGoal<'_>| {
-            let support = Support::new(goal, |claim| justifications[&claim].clone());
-            contents.proofs.entry(property).or_insert_with(|| prover.basis_of(goal, &support));
+            let claims = follow_proof(goal, |claim| justifications[&claim].clone());
+            contents
+                .proofs
+                .entry(property)
+                .or_insert_with(|| Support { ledger, goal, claims }.basis());
         };
 
         for &claim in &claims {
-            let entry = &prover.entries[claim];
+            let entry = &ledger[claim];
             if entry.property.is_some() {
                 record(entry.property, ProvedGoal::Property(claim));
             }
@@ -346,28 +354,25 @@ impl AttemptChecker<'_> {
                 record(None, ProvedGoal::Confluence(&[claim]));
             }
         }
-        if prover.task.outcome
-            && let Some(outcomes) = prover.proved_outcomes()
+        if context.task.outcome
+            && let Some(outcomes) = ledger.proved_outcomes()
         {
             record(None, ProvedGoal::Confluence(&outcomes));
         }
-        if prover.task.outcome
-            && prover.can_compare_runs()
-            && let Some(outputs) = prover.proofs_of(&prover.confluence_claims())
+        if context.task.outcome
+            && can_compare_runs(context)
+            && let Some(outputs) = ledger.proofs_of(&ledger.confluence_claims())
         {
             record(None, ProvedGoal::Confluence(&outputs));
         }
     }
 }
 
-/// Makes the prover treat these claims as proved, and all others as open.
-fn assume_only(prover: &mut Prover<'_>, claims: &[ClaimId]) {
-    for (claim, entry) in ClaimId::enumerate(&mut prover.entries) {
-        entry.evidence = if claims.contains(&claim) {
-            Some(ClaimEvidence::Argument { reason: "assumed", premises: Vec::new() })
-        } else {
-            None
-        };
+/// Makes the ledger treat these claims as proved, and all others as open.
+fn assume_only(ledger: &mut Ledger<'_>, claims: &[ClaimId]) {
+    for (claim, entry) in ClaimId::enumerate(&mut ledger.entries) {
+        let assumed = || ClaimEvidence::new(ProofRule::Dependencies, Vec::new());
+        entry.evidence = claims.contains(&claim).then(assumed);
     }
 }
 

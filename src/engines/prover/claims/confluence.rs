@@ -1,5 +1,6 @@
 //! The claims about two runs into which a proof of confluence is divided.
 
+use super::{ClaimId, Ledger, ProofClaim};
 use crate::translate::rules::PredicateId;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
@@ -103,4 +104,32 @@ pub(crate) struct TableClaim {
     pub key: Vec<usize>,
     /// If present, no row is ever removed, and each update moves this column in this direction.
     pub progress: Option<(usize, Direction)>,
+}
+
+impl Ledger<'_> {
+    pub(crate) fn confluence_claim(&self, id: ClaimId) -> Option<&ConfluenceClaim> {
+        if let ProofClaim::Confluence(claim) = &self[id].claim { Some(claim) } else { None }
+    }
+
+    /// Returns the numbers of some claims, if all of them are proved.
+    pub(crate) fn proofs_of(&self, claims: &[ConfluenceClaim]) -> Option<Vec<ClaimId>> {
+        let find = |claim: &ConfluenceClaim| self.find(&claim.clone().into());
+        claims.iter().map(|claim| find(claim).filter(|&claim| self.is_proved(claim))).collect()
+    }
+
+    /// Returns the claims that together say that the program is confluent.
+    pub(crate) fn confluence_claims(&self) -> Vec<ConfluenceClaim> {
+        self.context.output_predicates().into_iter().map(Ultimate).collect()
+    }
+
+    /// Returns the claim that all runs come to rest with the same outputs, which says so too.
+    pub(crate) fn same_at_rest(&self) -> ProofClaim {
+        ProofClaim::SameAtRest(self.context.output_predicates())
+    }
+}
+
+impl From<ConfluenceClaim> for ProofClaim {
+    fn from(claim: ConfluenceClaim) -> Self {
+        ProofClaim::Confluence(claim)
+    }
 }

@@ -10,7 +10,7 @@ use itertools::Itertools as _;
 use smt::terms::SmtTerm;
 
 /// The statement that a body has no match in any run.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, PartialEq)]
 pub(crate) struct Lemma {
     /// The atom whose position in the run orders the violations, for an induction.
     pub subject: Option<ClauseAtom>,

@@ -1,11 +1,10 @@
 //! What a proof from obligations about steps has chosen, and what it leaves to later proofs.
 
-use super::ClaimId;
+use super::{ClaimId, Refutations};
 use crate::system::SymbolicSystem;
 use crate::translate::rules::ProofAssumption;
 use dedalus::program::cube::Cube;
 use serde::{Deserialize, Serialize};
-use smt::instantiation::Refutation;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -84,7 +83,7 @@ impl Outline {
 #[derive(Default, Clone)]
 pub(crate) struct PartProof {
     /// The refuted queries, with their titles.
-    pub queries: Vec<(String, Arc<Refutation>)>,
+    pub queries: Refutations,
     /// The parts that it assumes.
     pub needs: BTreeSet<ProofPart>,
 }

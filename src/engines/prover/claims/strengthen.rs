@@ -12,8 +12,9 @@
 //! own, which may use the lemmas once they are proved.
 
 use super::lemma::Lemma;
-use super::{ClaimId, ProofClaim, Prover};
-use crate::translate::rules::{ClauseLiteral, TimeDomain};
+use super::{ClaimId, Ledger, ProofClaim};
+use crate::context::Context;
+use crate::translate::rules::{ClausalProgram, ClauseLiteral, TimeDomain};
 use dedalus::program::PropertyKind;
 
 /// How much more than a property its lemmas may say.
@@ -27,7 +28,7 @@ pub(crate) enum Strengthening {
     Loose,
 }
 
-/// Identifies a lemma of [`Prover::strengthen`], so that a certificate can name it.
+/// Identifies a lemma of [`Ledger::strengthen`], so that a certificate can name it.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct StrengthenedFrom {
     pub goal: ClaimId,
@@ -36,7 +37,7 @@ pub(crate) struct StrengthenedFrom {
     pub index: usize,
 }
 
-impl Prover<'_> {
+impl Ledger<'_> {
     /// Adds the lemmas of [`Self::strengthen`] as claims, unless the goal already has some.
     pub(crate) fn add_strengthened(&mut self, goal: ClaimId, mode: Strengthening) {
         let mut origins = self.entries.iter().filter_map(|entry| entry.strengthened_from);
@@ -44,13 +45,13 @@ impl Prover<'_> {
             return;
         }
 
-        let is_about_snapshots = matches!(self.entries[goal].claim, ProofClaim::Snapshots(..));
+        let is_about_snapshots = matches!(self[goal].claim, ProofClaim::Snapshots(..));
         for (index, lemma) in self.strengthen(goal, mode).into_iter().enumerate() {
             let says_the_same = mode == Strengthening::Exact && !lemma.looks_back;
             let claim = self.add_claim(ProofClaim::Never(lemma));
-            self.entries[claim].strengthened_from = Some(StrengthenedFrom { goal, mode, index });
+            self[claim].strengthened_from = Some(StrengthenedFrom { goal, mode, index });
             if says_the_same && is_about_snapshots {
-                self.entries[goal].prerequisites.push(claim);
+                self[goal].prerequisites.push(claim);
             }
         }
     }
@@ -58,63 +59,72 @@ impl Prover<'_> {
     /// Returns a lemma for each suitable rule of a `never` property about snapshots. If the goal is
     /// a lemma with `notin`, its exact strengthening is the version that looks back.
     pub(crate) fn strengthen(&self, goal: ClaimId, mode: Strengthening) -> Vec<Lemma> {
+        let rules = &self.context.rules;
         let is_exact = mode == Strengthening::Exact;
-        match &self.entries[goal].claim {
+        match &self[goal].claim {
             ProofClaim::Snapshots(PropertyKind::Never, predicate) => {
                 let mut lemmas = Vec::new();
-                for clause in self.rules.clauses_of(*predicate) {
-                    if clause.body.iter().all(|literal| self.can_forget_snapshot(literal, mode)) {
-                        let lemma = Lemma::new(&self.rules, clause.body.clone());
-                        lemmas.push(self.looking_back(lemma));
+                for clause in rules.clauses_of(*predicate) {
+                    if clause
+                        .body
+                        .iter()
+                        .all(|literal| can_forget_snapshot(self.context, literal, mode))
+                    {
+                        let lemma = Lemma::new(rules, clause.body.clone());
+                        lemmas.push(looking_back(rules, lemma));
                     } else if is_exact {
                         return Vec::new();
                     }
                 }
                 lemmas
             }
-            ProofClaim::Never(lemma) if is_exact && self.can_look_back(lemma) => {
-                vec![self.looking_back(lemma.clone())]
+            ProofClaim::Never(lemma) if is_exact && can_look_back(rules, lemma) => {
+                vec![looking_back(rules, lemma.clone())]
             }
             _ => Vec::new(),
         }
     }
+}
 
-    fn can_forget_snapshot(&self, literal: &ClauseLiteral, mode: Strengthening) -> bool {
-        let is_static = self.rules.time_of(literal) == TimeDomain::Static;
-        match literal {
-            ClauseLiteral::Positive(atom) => {
-                let stays_true = is_static || self.structure.grows[atom.predicate];
-                self.rules.predicates[atom.predicate].has_first_step()
-                    && (stays_true || mode == Strengthening::Loose)
-            }
-            ClauseLiteral::Negative(_) => is_static || self.negates_local_facts(literal),
-            ClauseLiteral::Test(_) | ClauseLiteral::Match { .. } => true,
+fn can_forget_snapshot(
+    context: &Context<'_>,
+    literal: &ClauseLiteral,
+    mode: Strengthening,
+) -> bool {
+    let Context { rules, structure, .. } = context;
+    let is_static = rules.time_of(literal) == TimeDomain::Static;
+    match literal {
+        ClauseLiteral::Positive(atom) => {
+            let stays_true = is_static || structure.grows[atom.predicate];
+            rules.predicates[atom.predicate].has_first_step()
+                && (stays_true || mode == Strengthening::Loose)
+        }
+        ClauseLiteral::Negative(_) => is_static || negates_local_facts(rules, literal),
+        ClauseLiteral::Test(_) | ClauseLiteral::Match { .. } => true,
+    }
+}
+
+/// Whether a literal negates a local predicate, or a projection of one.
+fn negates_local_facts(rules: &ClausalProgram, literal: &ClauseLiteral) -> bool {
+    let ClauseLiteral::Negative(atom) = literal else { return false };
+    rules.time_of(literal) == TimeDomain::Local || rules.histories.contains_key(&atom.predicate)
+}
+
+fn can_look_back(rules: &ClausalProgram, lemma: &Lemma) -> bool {
+    lemma.body.iter().any(|literal| negates_local_facts(rules, literal))
+}
+
+/// Lets the negations of local facts in a lemma, if it has any, mean "not so far".
+fn looking_back(rules: &ClausalProgram, mut lemma: Lemma) -> Lemma {
+    lemma.looks_back = can_look_back(rules, &lemma);
+    // A projection such as `proposed(#_, V)` belongs to no node's step, so negate its history
+    // instead, which has all its facts so far.
+    for literal in &mut lemma.body {
+        if let ClauseLiteral::Negative(atom) = literal
+            && let Some(&history) = rules.histories.get(&atom.predicate)
+        {
+            atom.predicate = history;
         }
     }
-
-    /// Whether a literal negates a local predicate, or a projection of one.
-    fn negates_local_facts(&self, literal: &ClauseLiteral) -> bool {
-        let ClauseLiteral::Negative(atom) = literal else { return false };
-        self.rules.time_of(literal) == TimeDomain::Local
-            || self.rules.histories.contains_key(&atom.predicate)
-    }
-
-    fn can_look_back(&self, lemma: &Lemma) -> bool {
-        lemma.body.iter().any(|literal| self.negates_local_facts(literal))
-    }
-
-    /// Lets the negations of local facts in a lemma, if it has any, mean "not so far".
-    fn looking_back(&self, mut lemma: Lemma) -> Lemma {
-        lemma.looks_back = self.can_look_back(&lemma);
-        // A projection such as `proposed(#_, V)` belongs to no node's step, so negate its history
-        // instead, which has all its facts so far.
-        for literal in &mut lemma.body {
-            if let ClauseLiteral::Negative(atom) = literal
-                && let Some(&history) = self.rules.histories.get(&atom.predicate)
-            {
-                atom.predicate = history;
-            }
-        }
-        lemma
-    }
+    lemma
 }

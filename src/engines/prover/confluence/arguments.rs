@@ -4,20 +4,23 @@
 //! A predicate is *finite* if a run has finitely many different facts of it, and *brief* if it has
 //! facts in finitely many steps only.
 
-use crate::claims::Prover;
+use super::Dataflow;
 use crate::claims::confluence::ConfluenceClaim::{self, *};
 use crate::claims::confluence::{Machine, TableClaim};
+use crate::claims::{ClaimEvidence, ClaimId, Ledger};
 use crate::translate::rules::{
     ClauseLiteral, PredicateId, PredicateKind, TimeDomain, predicate_of,
 };
-use crate::translate::views::{Views, are_finite, brief_predicates, is_view};
+use crate::translate::views::{Views, basis};
 use classifier::Polarity;
+use classifier::proof_rule::ProofRule;
 use dedalus::plant_bug;
 use dedalus::program::{Feature, Program, RelationId, RuleKind};
 use itertools::Itertools as _;
+use std::collections::BTreeSet;
 
 /// The reason of each argument that takes its claim from [`classifier::polarity`].
-pub(crate) const BY_POLARITY: &str = "by temporal polarity";
+const BY_POLARITY: &str = "by temporal polarity";
 
 /// Returns whether the flags of temporal polarity are true of all instances of a program.
 pub(crate) fn trusts_polarity(program: &Program, polarity: &Polarity) -> bool {
@@ -27,18 +30,79 @@ pub(crate) fn trusts_polarity(program: &Program, polarity: &Polarity) -> bool {
 }
 
 /// Why a claim follows from others.
-pub(super) struct Argument {
-    pub reason: &'static str,
+pub(crate) struct Argument {
+    reason: &'static str,
     pub premises: Vec<ConfluenceClaim>,
+}
+
+impl Argument {
+    /// Returns the proof that it gives, if its premises are proved.
+    fn evidence(self, ledger: &Ledger<'_>) -> Option<ClaimEvidence> {
+        let by_polarity = self.reason == BY_POLARITY;
+        let rule = if by_polarity { ProofRule::TemporalPolarity } else { ProofRule::Dependencies };
+        let mut evidence = ClaimEvidence::new(rule, Vec::new());
+        evidence.outline.needs = ledger.proofs_of(&self.premises)?;
+        evidence.reason = Some(self.reason.to_string());
+        Some(evidence)
+    }
+}
+
+/// Whether arguments may use temporal polarity.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum PolarityUse {
+    Allowed,
+    /// Such arguments are being replaced by queries.
+    Avoided,
+}
+
+/// Returns the arguments for a claim, the most promising first.
+pub(crate) fn arguments(ledger: &Ledger<'_>, id: ClaimId, polarity: PolarityUse) -> Vec<Argument> {
+    let Some(claim) = ledger.confluence_claim(id) else { return Vec::new() };
+    let mut arguments = Dataflow::of(ledger.context).arguments(claim);
+    arguments.retain(|it| polarity == PolarityUse::Allowed || it.reason != BY_POLARITY);
+    arguments
+}
+
+/// Concludes a claim if it has an argument whose premises are proved. Returns whether the claim is
+/// proved by now.
+pub(crate) fn argue(ledger: &mut Ledger<'_>, id: ClaimId, polarity: PolarityUse) -> bool {
+    if !ledger.is_proved(id) {
+        let mut arguments = arguments(ledger, id, polarity).into_iter();
+        ledger[id].evidence = arguments.find_map(|argument| argument.evidence(ledger));
+    }
+    ledger.is_proved(id)
+}
+
+/// Returns why a claim follows from exactly these proved ones, if there is such an argument.
+pub(crate) fn argument_from(
+    ledger: &Ledger<'_>,
+    id: ClaimId,
+    premises: &[ClaimId],
+) -> Option<ClaimEvidence> {
+    let arguments = arguments(ledger, id, PolarityUse::Allowed).into_iter();
+    arguments.filter_map(|it| it.evidence(ledger)).find(|proof| proof.outline.needs == premises)
+}
+
+/// Returns unproved `Late` claims from which the remaining outputs would follow.
+pub(crate) fn output_claims(ledger: &mut Ledger<'_>) -> Vec<ClaimId> {
+    let context = ledger.context;
+    let outputs = context.output_predicates().into_iter();
+    let open = outputs.filter(|&output| ledger.proofs_of(&[Ultimate(output)]).is_none()).collect();
+
+    // The claims compare a node with itself, so a view need not be the same at all nodes.
+    let predicates = basis(&context.rules, &context.structure, &open, &BTreeSet::new(), Views::All);
+    let mut claims =
+        Vec::from_iter(predicates.into_iter().map(|read| ledger.find_or_add(Late(read).into())));
+    claims.retain(|&claim| !argue(ledger, claim, PolarityUse::Allowed));
+    claims
 }
 
 fn because(reason: &'static str, premises: impl IntoIterator<Item = ConfluenceClaim>) -> Argument {
     Argument { reason, premises: premises.into_iter().collect() }
 }
 
-impl Prover<'_> {
-    /// Returns the arguments for a claim, the most promising first.
-    pub(super) fn arguments(&self, claim: &ConfluenceClaim) -> Vec<Argument> {
+impl Dataflow<'_> {
+    fn arguments(&self, claim: &ConfluenceClaim) -> Vec<Argument> {
         match *claim {
             Ultimate(predicate) => self.arguments_for_ultimate(predicate),
             Ever(predicate) | Late(predicate) if self.structure.is_deterministic[predicate] => {
@@ -58,14 +122,14 @@ impl Prover<'_> {
     }
 
     fn arguments_for_ever(&self, predicate: PredicateId) -> Vec<Argument> {
-        let program = self.task.program;
+        let program = self.context.program;
         let mut arguments = Vec::new();
 
         // If facts stay, those that ever hold are the ultimate ones.
         let grows = self.structure.grows[predicate];
-        plant_bug!(self.limits.skipped_obligation, "choices stay", grows = true);
+        plant_bug!(self.context.omitted, "choices stay", grows = true);
         if grows {
-            if self.choices().contains(&predicate) {
+            if self.context.choices().contains(&predicate) {
                 arguments.push(because("only runs with the same choices are compared", []));
             }
             arguments.push(because("it only grows", [Late(predicate)]));
@@ -87,7 +151,7 @@ impl Prover<'_> {
     }
 
     fn arguments_for_late(&self, predicate: PredicateId) -> Vec<Argument> {
-        if brief_predicates(&self.rules).contains(&predicate) {
+        if self.rules.brief_predicates().contains(&predicate) {
             return vec![because("it is eventually empty", [])];
         }
 
@@ -134,7 +198,7 @@ impl Prover<'_> {
         let is_acyclic =
             self.structure.reads(predicate).iter().all(|read| !component.contains(read));
 
-        plant_bug!(self.limits.skipped_obligation, "no cycle", is_acyclic = true);
+        plant_bug!(self.context.omitted, "no cycle", is_acyclic = true);
 
         let is_computed = |&member: &PredicateId| {
             let declaration = &self.rules.predicates[member];
@@ -154,7 +218,7 @@ impl Prover<'_> {
     fn arguments_for_ultimate(&self, predicate: PredicateId) -> Vec<Argument> {
         // A lattice cell that grows forever has no ultimate value (lattices §3), even if all runs
         // agree on it.
-        let relation = self.task.program.relations.get(predicate.index());
+        let relation = self.context.program.relations.get(predicate.index());
         if relation.is_some_and(|relation| relation.lattice.is_some()) && !self.is_finite(predicate)
         {
             return Vec::new();
@@ -185,13 +249,13 @@ impl Prover<'_> {
     /// holds in all late states of the machine, even one that never stops. Two machines could
     /// interleave differently, and a message could arrive again and again.
     fn view_of_machine(&self, view: PredicateId, machine: Machine) -> Option<Argument> {
-        let sources = &self.sources([view]) - &brief_predicates(&self.rules);
+        let sources = &self.sources([view]) - &self.rules.brief_predicates();
         let (state, others): (Vec<_>, Vec<_>) =
             sources.into_iter().partition(|source| machine.predicates.contains(source));
 
         let settle =
             others.iter().all(|&other| self.structure.grows[other] && self.is_finite(other));
-        plant_bug!(self.limits.skipped_obligation, "others settle", settle = true);
+        plant_bug!(self.context.omitted, "others settle", settle = true);
         let is_function_of_state = !state.is_empty()
             && state.iter().all(|&predicate| self.is_only_stored(predicate))
             && self.reads_one_key(view, &machine);
@@ -202,7 +266,7 @@ impl Prover<'_> {
 
     /// Whether each fact of a view depends only on the machine whose key it starts with.
     fn reads_one_key(&self, view: PredicateId, machine: &Machine) -> bool {
-        plant_bug!(self.limits.skipped_obligation, "one machine", return true);
+        plant_bug!(self.context.omitted, "one machine", return true);
         let width = machine.key_width;
         let reads_machine = |predicate| !self.sources([predicate]).is_disjoint(&machine.predicates);
         let passes_key_on = |view: PredicateId| {
@@ -218,7 +282,7 @@ impl Prover<'_> {
                 })
         };
 
-        !is_view(&self.rules, view, Views::All)
+        !self.rules.is_view(view)
             || self
                 .views_behind([view])
                 .into_iter()
@@ -228,7 +292,7 @@ impl Prover<'_> {
 
     /// Whether a step has just the facts of a predicate that its node has stored.
     fn is_only_stored(&self, predicate: PredicateId) -> bool {
-        plant_bug!(self.limits.skipped_obligation, "only stored", return true);
+        plant_bug!(self.context.omitted, "only stored", return true);
         let mut clauses = self.rules.clauses_of(predicate);
         clauses.all(|clause| clause.kind == RuleKind::Inductive || clause.step == Some(1))
     }
@@ -247,23 +311,22 @@ impl Prover<'_> {
     }
 
     /// Returns `Best` for a table whose last column makes progress, and whose others are its key.
-    pub(super) fn best_claim(&self, claim: &TableClaim) -> Option<ConfluenceClaim> {
+    pub(crate) fn best_claim(&self, claim: &TableClaim) -> Option<ConfluenceClaim> {
         let (column, direction) = claim.progress?;
         let last = self.rules.predicates[claim.table].sorts.len() - 1;
         (column == last && claim.key.len() == last).then_some(Best(claim.table, direction))
     }
 
     fn is_finite(&self, predicate: PredicateId) -> bool {
-        plant_bug!(self.limits.skipped_obligation, "stops growing", return true);
+        plant_bug!(self.context.omitted, "stops growing", return true);
         self.rules.predicates[predicate].time != TimeDomain::Global
-            && are_finite(&self.rules, &[predicate].into(), &brief_predicates(&self.rules))
+            && self.rules.are_finite(&[predicate].into(), &self.rules.brief_predicates())
     }
 
     fn polarity_of(&self, predicate: PredicateId) -> Option<(&Polarity, RelationId)> {
-        let program = self.task.program;
-        let polarity = &self.task.analysis.polarity;
-        let applies = self.uses_polarity
-            && predicate.index() < program.relations.len()
+        let program = self.context.program;
+        let polarity = &self.context.task.analysis.polarity;
+        let applies = predicate.index() < program.relations.len()
             && !program.has(Feature::Lattices)
             && trusts_polarity(program, polarity);
         applies.then_some((polarity, RelationId(predicate.0)))

@@ -21,7 +21,6 @@ use crate::cubes::{self, CubeMatcher, NumericFacts};
 use crate::encoding::EncodedFacts;
 use crate::translate::rules::{ClausalProgram, STAMP, TimeDomain};
 use crate::translate::sorts::{ClassIndex, ValuePart};
-use crate::translate::views::is_role;
 use conditions::Condition;
 use dedalus::program::Comparator;
 use dedalus::program::cube::{Aspect, Cube, Destructor, Operand, RelationAspect};
@@ -187,7 +186,7 @@ fn cost_of_atoms(rules: &ClausalProgram, atoms: &Cube) -> usize {
     let mut has_role = false;
     for (aspect, predicate) in cubes::tables(atoms) {
         // Only the first role is cheap, or roles would pad known cubes into many useless variants.
-        if is_role(rules, predicate) && !has_role {
+        if rules.is_role(predicate) && !has_role {
             has_role = true;
             cost += ROLE_COST;
         } else if aspect == Aspect::Kept && !rules.is_stored(predicate) {

@@ -11,7 +11,6 @@ use crate::translate::rules::{
     ArrivalKind, ClausalProgram, ClauseLiteral, NormalClause, PredicateId, PredicateKind,
     TimeDomain,
 };
-use crate::translate::views::{is_role, predicates_in_assumptions};
 use dedalus::program::Comparator::Ne;
 use dedalus::program::RuleKind;
 use dedalus::program::cube::Operand::{self, Constant, Variable};
@@ -57,7 +56,7 @@ impl Templates<'_> {
     /// them.
     fn add_given_sources(&mut self, table: RelationAspect) {
         let rules = self.rules;
-        let assumed = BTreeSet::from_iter(predicates_in_assumptions(rules));
+        let assumed = BTreeSet::from_iter(rules.predicates_in_assumptions());
         let is_given = |predicate: PredicateId| {
             rules.predicates[predicate].time == TimeDomain::Static && assumed.contains(&predicate)
         };
@@ -212,7 +211,7 @@ fn causes(rules: &ClausalProgram, (predicate, columns): &Flow) -> Vec<Flow> {
         for atom in clause.body.iter().filter_map(ClauseLiteral::positive_atom) {
             let read = &rules.predicates[atom.predicate];
             let origins = Vec::from_iter(atom.arguments.iter().map(origin));
-            let is_given = read.kind == PredicateKind::Input && !is_role(rules, atom.predicate);
+            let is_given = read.kind == PredicateKind::Input && !rules.is_role(atom.predicate);
             let passes_values = origins[usize::from(read.is_located)..].iter().any(Option::is_some);
             let is_signal = columns.len() == 1 && read.is_event;
             if (read.time == TimeDomain::Local || is_given) && (passes_values || is_signal) {
@@ -227,7 +226,7 @@ fn causes(rules: &ClausalProgram, (predicate, columns): &Flow) -> Vec<Flow> {
 /// `ever put(#N, X), peer(#N, P), notin ever m(#P, X), notin flying m(#P, X)`. Returns `None`
 /// unless the clause leads from one of the `events` to another or to a `keep` relation, and is
 /// otherwise static.
-pub(crate) fn missing_effect(
+pub(super) fn missing_effect(
     rules: &ClausalProgram,
     clause: &NormalClause,
     events: &BTreeSet<PredicateId>,

@@ -5,92 +5,34 @@
 //! They come from a fixed list of templates, and simulated states discard the false ones. Like any
 //! other cube, each is proved if a proof uses it.
 
-use super::samples::SampleSet;
-use crate::claims::Prover;
 use crate::cubes::{self, CubeMatcher, NumericFacts};
 use crate::translate::rules::{
     AggregateKind, ArrivalKind, ClausalProgram, ClauseAtom, ClauseLiteral, NormalClause,
-    PredicateId, PredicateKind, STAMP, TimeDomain, predicate_of,
+    PredicateId, PredicateKind, STAMP, TimeDomain,
 };
 use crate::translate::sorts::{ClassIndex, ValuePart};
-use crate::translate::views::is_role;
 use dedalus::program::Comparator::{self, Eq, Lt, Ne};
 use dedalus::program::cube::Operand::{self, Constant, Variable};
 use dedalus::program::cube::{Aspect, Cube, Destructor, RelationAspect};
 use dedalus::program::{RuleKind, Value};
-use semantics::mechanism::Mechanism;
 use smt::terms::{SmtOperator, SmtTerm, TermHead};
-use std::collections::BTreeSet;
-use std::rc::Rc;
 
 /// Templates are simple, so this many states are enough to test them.
 const MAX_STATES: usize = 3000;
-
-impl Prover<'_> {
-    /// Returns the routine invariants of the program. The first call finds them.
-    pub(crate) fn routine_invariants(&mut self) -> Rc<[Cube]> {
-        if !self.uses(Mechanism::StateTemplates) {
-            return Rc::default();
-        }
-        if let Some(cubes) = &self.routine {
-            return cubes.clone();
-        }
-        let states = self.sampled_states(SampleSet::Training);
-        let mut templates = Templates::new(&self.rules, &states);
-        templates.add_all();
-        let program = self.task.program;
-        if program
-            .properties
-            .iter()
-            .any(|property| program.convergence(property.relation).is_some())
-        {
-            templates.add_clock_bounds(&self.keyed_tables());
-            templates.add_owner_bounds();
-            templates.add_unique_stamps();
-        }
-        self.routine.insert(templates.found.into()).clone()
-    }
-
-    /// Returns invariants that relate a state to its past, and may read `events` with `ever`. A
-    /// proof with a prophecy also gets those about [monotonicity](super::monotonicity).
-    pub(crate) fn history_invariants(
-        &mut self,
-        events: &BTreeSet<PredicateId>,
-        has_prophecy: bool,
-    ) -> Vec<Cube> {
-        if !self.uses(Mechanism::HistoryTemplates) {
-            return Vec::new();
-        }
-        let states = self.sampled_states(SampleSet::Training);
-        let mut templates = Templates::new(&self.rules, &states);
-        let program = self.task.program;
-        let inputs = program.may_rules().map(|rule| predicate_of(rule.relation)).collect();
-        templates.add_provenance(events, &inputs);
-        if has_prophecy {
-            templates.add_monotonicity(&self.keyed_tables(), events);
-        }
-        templates.found
-    }
-
-    fn keyed_tables(&self) -> Vec<PredicateId> {
-        let keyed = self.task.program.keys.iter().map(|key| predicate_of(key.relation));
-        keyed.filter(|&table| self.rules.has_state(table)).collect()
-    }
-}
 
 /// Collects the candidates that no simulated state refutes.
 pub(super) struct Templates<'t> {
     pub rules: &'t ClausalProgram,
     states: &'t [NumericFacts],
-    found: Vec<Cube>,
+    pub found: Vec<Cube>,
 }
 
 impl<'t> Templates<'t> {
-    fn new(rules: &'t ClausalProgram, states: &'t [NumericFacts]) -> Self {
+    pub(super) fn new(rules: &'t ClausalProgram, states: &'t [NumericFacts]) -> Self {
         Templates { rules, states: &states[..states.len().min(MAX_STATES)], found: Vec::new() }
     }
 
-    fn add_all(&mut self) {
+    pub(super) fn add_all(&mut self) {
         let rules = self.rules;
         for (predicate, declaration) in PredicateId::enumerate(&rules.predicates) {
             if declaration.time == TimeDomain::Local && rules.has_state(predicate) {
@@ -177,7 +119,7 @@ impl<'t> Templates<'t> {
         let rules = self.rules;
         if class == rules.node_class {
             let roles = PredicateId::range(rules.predicates.len())
-                .filter(|&predicate| is_role(rules, predicate));
+                .filter(|&predicate| rules.is_role(predicate));
             let lacks = |role| Cube {
                 absent: vec![((Aspect::Plain, role), vec![Variable(variable)])],
                 ..context.clone()

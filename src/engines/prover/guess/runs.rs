@@ -18,11 +18,11 @@
 //! **Variables.** Column c of the first atom is the variable c. Column c of the second atom is the
 //! variable w + c, where w is the width of the first, unless the atoms are joined on that column.
 
-use super::samples::SampledRuns;
+use super::SampledRuns;
+use crate::context::Context;
 use crate::cubes::{self, CubeComparison, CubeMatcher};
 use crate::translate::rules::{
-    ClausalProgram, PredicateId, PredicateKind, PredicateStructure, TimeDomain, predicate_of,
-    with_location,
+    ClausalProgram, PredicateId, PredicateKind, TimeDomain, predicate_of, with_location,
 };
 use crate::translate::sorts::ClassIndex;
 use dedalus::program::cube::Operand::{self, Variable};
@@ -45,31 +45,29 @@ const MAX_KEY_SIZE: usize = 3;
 const MAX_KEY_CANDIDATES: usize = 8;
 
 /// Returns the guesses about the predicates in `cone` that no sample refutes, simple ones first.
-pub(crate) fn guess_lemmas(
-    program: &Program,
-    rules: &ClausalProgram,
-    structure: &PredicateStructure,
+pub(crate) fn lemmas_about_runs(
+    context: &Context<'_>,
     cone: &BTreeSet<PredicateId>,
     samples: &SampledRuns,
-    budget: &Budget,
 ) -> Vec<Cube> {
-    let guesser = Guesser { program, rules, samples, budget };
+    let Context { program, rules, structure, budget, .. } = context;
+    let templates = RunTemplates { program, rules, samples, budget };
     let mut predicates = structure.components.concat();
     predicates
-        .retain(|&predicate| cone.contains(&predicate) && guesser.is_worth_guessing(predicate));
+        .retain(|&predicate| cone.contains(&predicate) && templates.is_worth_guessing(predicate));
     let dependencies: Vec<Dependency> =
-        predicates.iter().flat_map(|&predicate| guesser.dependencies(predicate)).collect();
+        predicates.iter().flat_map(|&predicate| templates.dependencies(predicate)).collect();
 
-    let bounds = predicates.iter().flat_map(|&predicate| guesser.lower_bounds(predicate));
+    let bounds = predicates.iter().flat_map(|&predicate| templates.lower_bounds(predicate));
     let carried = predicates.iter().filter(|&&predicate| structure.is_carried[predicate]);
-    let monotonic = carried.flat_map(|&predicate| guesser.monotonic_columns(predicate));
-    let functional = dependencies.iter().map(|dependency| guesser.violation(dependency));
+    let monotonic = carried.flat_map(|&predicate| templates.monotonic_columns(predicate));
+    let functional = dependencies.iter().map(|dependency| templates.violation(dependency));
 
     let mut guesses = Vec::new();
     guesses.extend(bounds.take(MAX_GUESSES));
     guesses.extend(monotonic.take(MAX_GUESSES));
     guesses.extend(functional.take(MAX_GUESSES));
-    guesses.extend(guesser.ballot_guesses(&dependencies));
+    guesses.extend(templates.ballot_guesses(&dependencies));
     guesses
 }
 
@@ -89,14 +87,14 @@ struct BallotColumns {
     value: usize,
 }
 
-struct Guesser<'g> {
+struct RunTemplates<'g> {
     program: &'g Program,
     rules: &'g ClausalProgram,
     samples: &'g SampledRuns,
     budget: &'g Budget,
 }
 
-impl Guesser<'_> {
+impl RunTemplates<'_> {
     /// Whether a predicate is a derived relation of nodes, or history, and has no lattice.
     fn is_worth_guessing(&self, predicate: PredicateId) -> bool {
         let predicate = &self.rules.predicates[predicate];

@@ -19,6 +19,7 @@ pub use hints::refute_hints;
 pub use reachable::SimulatedViolation;
 pub(crate) use reachable::{SampleSet, SampledStep, find_violation, sample_states, sample_steps};
 
+use crate::context::Context;
 use crate::cubes::NumericFacts;
 use crate::instances::InstanceGenerator;
 use crate::instances::generate::ORIGINAL_SEED;
@@ -62,16 +63,12 @@ pub(crate) struct SampledRuns {
 
 impl SampledRuns {
     /// Simulates a few hundred runs, or as many as start within `max_work`.
-    pub(crate) fn simulate(
-        program: &Program,
-        rules: &ClausalProgram,
-        max_work: u64,
-        budget: &Budget,
-    ) -> SampledRuns {
+    pub(crate) fn simulate(context: &Context<'_>, max_work: u64) -> SampledRuns {
+        let Context { program, rules, budget, .. } = context;
         let generator = InstanceGenerator::with_rules(program, rules);
         let max_work = max_work.min(MAX_WORK);
         let budget =
-            Budget { max_facts: budget.max_facts.min(MAX_FACTS_PER_STEP), ..budget.clone() };
+            Budget { max_facts: budget.max_facts.min(MAX_FACTS_PER_STEP), ..Budget::clone(budget) };
 
         let mut samples = SampledRuns::default();
         for seed in 0..INSTANCES {

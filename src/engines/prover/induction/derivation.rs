@@ -46,16 +46,17 @@ impl Induction<'_, '_> {
     ) {
         let Some(position) = self.position_of(number) else {
             // Any other cube comes after all ordered lemmas. After a step, it has the static ones.
-            let lemmas = self.prover.lemmas.iter().filter_map(|lemma| self.number_of(&lemma.cube));
+            let lemmas =
+                self.prover.ledger.lemmas.iter().filter_map(|lemma| self.number_of(&lemma.cube));
             let needed =
                 lemmas.filter(|&it| matches!(version, Version::Start) && self.is_static(it));
             query.earlier.extend(needed.map(|lemma| (lemma, version)));
             return;
         };
         plant_bug!(
-            self.prover.limits.skipped_obligation,
+            self.context.omitted,
             "only earlier",
-            position = self.prover.lemmas.len()
+            position = self.prover.ledger.lemmas.len()
         );
 
         // What an ordinary lemma says after the step follows from the hypotheses of the query
@@ -65,7 +66,7 @@ impl Induction<'_, '_> {
                 || self.recursion(&self.outline.cubes[&number], version).is_some()
         };
         let wants_all = is_special(number) || self.outline.split.contains(&number);
-        for lemma in &self.prover.lemmas[..position] {
+        for lemma in &self.prover.ledger.lemmas[..position] {
             let Some(earlier) = self.number_of(&lemma.cube) else { continue };
             let is_assumed_already = matches!(version, Version::After) && self.is_static(earlier);
             if (wants_all || is_special(earlier)) && !is_assumed_already {
@@ -85,14 +86,14 @@ impl Induction<'_, '_> {
         version: Version,
     ) {
         if let Some(view) = self.recursion(cube, version) {
-            let omitted = self.prover.limits.skipped_obligation;
+            let omitted = self.context.omitted;
             narrow_to_shortest(&mut query.encoding, body, view, omitted);
         }
     }
 
     /// Returns the index of a cube among the ordered lemmas.
     fn position_of(&self, number: usize) -> Option<usize> {
-        self.prover.lemmas.iter().position(|lemma| lemma.cube == self.outline.cubes[&number])
+        self.prover.ledger.lemmas.iter().position(|lemma| lemma.cube == self.outline.cubes[&number])
     }
 
     /// If the first atom of a cube is about a recursive view, returns the copy in which the rules
@@ -105,7 +106,7 @@ impl Induction<'_, '_> {
             structure.deductive_component[predicate] == component
                 && (declaration.is_part || declaration.kind != PredicateKind::Derived)
         });
-        plant_bug!(self.prover.limits.skipped_obligation, "no merging", merges = false);
+        plant_bug!(self.context.omitted, "no merging", merges = false);
         if !structure.is_recursive[view] || merges {
             return None;
         }

@@ -3,15 +3,14 @@
 
 use super::{Induction, Obligation, story};
 use crate::claims::outline::ProofPart;
-use crate::claims::{ClaimId, Prover};
 use crate::counterexample::{CandidateCounterexample, Remark};
 use crate::cubes::{self, CubeMatcher};
-use crate::guess::samples::SampleSet;
-use crate::schedule::{Allowance, STEP_QUERY, Scheduled as _};
+use crate::guess::SampleSet;
+use crate::meter::{Allowance, Metered as _};
+use crate::rations::STEP_QUERY;
 use crate::system::Version;
 use crate::translate::rules::predicate_of;
 use dedalus::program::cube::{Aspect, Cube};
-use semantics::mechanism::Mechanism;
 use smt::instantiation::{PartialModel, QueryResult, SmallModel, Stride};
 use std::collections::BTreeSet;
 
@@ -53,33 +52,6 @@ impl Rank {
             Rank::ReachedBySimulation
         } else {
             Rank::HasFactsToShow
-        }
-    }
-}
-
-impl Prover<'_> {
-    /// Looks for a state that satisfies an open invariant and all lemmas, and a step that breaks
-    /// the invariant. If there is none, that may prove it after all.
-    pub(crate) fn explain_invariant(&mut self, claim: ClaimId) {
-        if self.is_out_of_budget() || !self.uses(Mechanism::Induction) {
-            return;
-        }
-        let Some(cube) = self.forbidden_cube(claim) else { return };
-        let Some(mut induction) = self.start_induction(Some(claim)) else { return };
-        let Some(goal) = induction.number_of(&cube).map(ProofPart::Reached) else { return };
-        induction.resume_suspended();
-
-        // `never bad` is about a node's latest step. Without this cube, the counterexample would be
-        // a state that is bad already, and an idle step that notices it.
-        if let [((Aspect::Latest, predicate), _)] = cube.present[..] {
-            let is_bad = cubes::any_fact(&induction.prover.rules, (Aspect::Kept, predicate));
-            induction.assume(is_bad);
-        }
-
-        if induction.establish(goal) {
-            self.entries[claim].evidence = Some(induction.into_evidence(vec![goal]));
-        } else if let Some(step) = induction.give_up().filter(CandidateCounterexample::has_state) {
-            self.entries[claim].counterexample = Some(step);
         }
     }
 }
@@ -146,14 +118,16 @@ impl Induction<'_, '_> {
         let cube = &self.outline.cubes[&number];
         let tables = |cube: &Cube| BTreeSet::from_iter(cubes::tables(cube));
         let resembles_hint =
-            self.prover.rules.hints.iter().any(|hint| tables(&hint.cube) == tables(cube));
+            self.context.rules.hints.iter().any(|hint| tables(&hint.cube) == tables(cube));
         if resembles_hint
-            || !cubes::is_writable(cube, self.prover.task.program, &self.system.encoding.program)
+            || !cubes::is_writable(cube, self.context.program, &self.system.encoding.program)
         {
             return false;
         }
-        !CubeMatcher::new(cube)
-            .matches_any(&self.prover.sampled_states(SampleSet::HeldOut), 8 * STEP_QUERY)
+        !CubeMatcher::new(cube).matches_any(
+            &self.prover.guesser.sampled_states(SampleSet::HeldOut, &mut self.prover.meter),
+            8 * STEP_QUERY,
+        )
     }
 
     /// If the solver has given up, looks for a counterexample [without](Self::with_cut_recursion)
@@ -163,7 +137,7 @@ impl Induction<'_, '_> {
             return None;
         }
         let obligation = self.with_cut_recursion(&failure.obligation)?;
-        let allowance = Allowance { query: STEP_QUERY, ..self.prover.allow_explanation() };
+        let allowance = Allowance { query: STEP_QUERY, ..self.prover.meter.allow_explanation() };
         let current = std::mem::replace(&mut self.outline.parts, failure.assumed.clone());
         let result = self.within(allowance, |induction| induction.decide(&obligation, STEP_QUERY));
         self.outline.parts = current;
@@ -174,7 +148,7 @@ impl Induction<'_, '_> {
 
     pub(super) fn report(&mut self, failure: Failure) {
         let failure = self.without_derivations(&failure).unwrap_or(failure);
-        let is_shown = self.work_for_guesses > 0 || self.prover.allowance.must_explain;
+        let is_shown = self.work_for_guesses > 0 || self.prover.meter.allowance.must_explain;
         let mut complete = failure.obligation.clone();
         if complete.is_about_step {
             let effects = self
@@ -222,10 +196,9 @@ impl Induction<'_, '_> {
         let axioms = self.axioms(&query);
         self.outline.parts = current;
 
-        let allowance = self.prover.allow_explanation();
+        let allowance = self.prover.meter.allow_explanation();
         match self
-            .prover
-            .within(allowance, |prover| prover.small_model(&axioms, &shown, None, Stride::SHORT))
+            .within(allowance, |it| it.meter().small_model(&axioms, &shown, None, Stride::SHORT))
         {
             SmallModel::Found(model) => Some(model),
             SmallModel::Unsatisfiable | SmallModel::Exhausted(_) => None,
@@ -243,7 +216,7 @@ impl Induction<'_, '_> {
             let sent = self.system.step.sent.iter();
             tables.extend(sent.map(|(&message, &copy)| ((Aspect::Sent, message), copy)));
         }
-        let inputs = &self.prover.task.program.environment.inputs;
+        let inputs = &self.context.program.environment.inputs;
         tables.retain(|&((aspect, predicate), _)| {
             let is_view = aspect == Aspect::Kept && !query.encoding.program.has_state(predicate);
             !is_view && inputs.iter().all(|input| predicate_of(input.offer) != predicate)

@@ -9,12 +9,15 @@ use super::Induction;
 use super::failure::Failure;
 use super::search::OpenObligation;
 use crate::claims::outline::{PartProof, Progress, ProofPart};
-use crate::claims::{ClaimId, Prover};
 use crate::counterexample::CandidateCounterexample;
-use crate::guess::samples::{SimulatedViolation, find_violation};
-use crate::schedule::{STEP_QUERY, Scheduled as _, share};
-use crate::translate::rules::{AggregateKind, PredicateKind};
-use crate::{ProofAssumption, cubes};
+use crate::cubes;
+use crate::guess::SimulatedViolation;
+use crate::guess::find_violation;
+use crate::meter::Metered as _;
+use crate::rations::{self, STEP_QUERY};
+use crate::rule::Prover;
+use crate::support::assumptions_of_hint;
+use crate::translate::rules::{AggregateKind, PredicateKind, ProofAssumption};
 use dedalus::plant_bug;
 use dedalus::program::HintKind;
 use dedalus::program::cube::Cube;
@@ -60,17 +63,8 @@ impl HintStatus {
     }
 }
 
-/// A lemma whose proof may use those that stand before it, in the same state. It is a hint about
-/// states, or a lemma without keywords that reads only static relations.
-#[derive(Debug, Clone)]
-pub(crate) struct OrderedLemma {
-    pub cube: Cube,
-    /// The claim of a lemma without keywords.
-    pub claim: Option<ClaimId>,
-}
-
 /// What a thread has found out about one part.
-struct Attempt {
+struct PartResult {
     result: Result<PartProof, Box<OpenObligation>>,
     /// Whether it has split the consecution.
     is_split: bool,
@@ -78,64 +72,37 @@ struct Attempt {
     work: u64,
 }
 
-impl Prover<'_> {
-    /// Returns [`Self::lemmas`].
-    pub(crate) fn ordered_lemmas(&self) -> Vec<OrderedLemma> {
-        let mut lemmas = Vec::new();
-        for hint in self.rules.hints.iter().filter(|hint| hint.kind == HintKind::States) {
-            lemmas.push((hint.span, OrderedLemma { cube: hint.cube.clone(), claim: None }));
-        }
-        for claim in ClaimId::range(self.entries.len()) {
-            if let Some(property) = self.property_of(claim)
-                && let Some(cube) = self.static_cube(claim)
-            {
-                lemmas
-                    .push((property.span, OrderedLemma { cube: cube.clone(), claim: Some(claim) }));
-            }
-        }
-        lemmas.sort_by_key(|&(span, _)| span);
-        lemmas.into_iter().map(|(_, lemma)| lemma).collect()
-    }
+/// How far the check of the [ordered lemmas](Ledger::lemmas) has come.
+#[derive(Default)]
+pub(crate) struct LemmaCheck {
+    /// The number of leading lemmas that follow from all lemmas together.
+    passed: usize,
+    /// The position of the first lemma that fails, and why it does.
+    pub failed: Option<(usize, HintStatus)>,
+}
 
-    /// Checks the ordered lemmas, and records the first that fails.
-    pub(crate) fn check_lemmas(&mut self) {
-        let Some(mut induction) = self.start_induction(None) else { return };
-        let failure = induction.first_false_lemma().or_else(|| induction.first_open_lemma());
+impl LemmaCheck {
+    /// Checks the lemmas, and records the first that fails.
+    pub(crate) fn run(&mut self, prover: &mut Prover<'_>) {
+        let Some(mut induction) = Induction::start(prover, None) else { return };
+        let failure =
+            induction.first_false_lemma().or_else(|| induction.first_open_lemma(&mut self.passed));
         induction.save_progress();
         // An interrupted query says nothing about its lemma.
-        let is_interrupted = self.budget.check().is_err();
-        self.route.failed_lemma = if is_interrupted { None } else { failure };
+        let is_interrupted = prover.context.budget.check().is_err();
+        self.failed = if is_interrupted { None } else { failure };
     }
 
-    /// Tries to prove each hint about states from those that do not fail.
-    pub(crate) fn prove_hints(&mut self) {
-        let hints = Vec::from_iter(self.rules.hints_of(HintKind::States).cloned());
-        if let Some(mut induction) = self.start_induction(None) {
-            induction.explains = false;
-            for number in Vec::from_iter(hints.iter().filter_map(|hint| induction.number_of(hint)))
-            {
-                induction.establish(ProofPart::Reached(number));
-            }
-            induction.save_progress();
-        }
-        for claim in ClaimId::range(self.entries.len()) {
-            if self.entries[claim].implied_by.is_some() {
-                self.find_invariant(claim, 0);
-            }
-        }
-    }
-
-    /// Returns whether the lemma at this position is proved by now. With `may_guess`, it gets a few
-    /// guesses first.
-    pub(crate) fn is_repaired(&mut self, position: usize, may_guess: bool) -> bool {
-        let cube = self.lemmas[position].cube.clone();
-        self.within(self.allow_explanation(), |prover| {
-            let Some(mut induction) = prover.start_induction(None) else { return false };
-            let Some(part) = induction.number_of(&cube).map(ProofPart::Reached) else {
-                return false;
-            };
-            if may_guess {
-                induction.work_for_guesses = STEP_QUERY / 2;
+    /// Returns whether a lemma has failed, but is proved by now. If the attempt guesses, the lemma
+    /// gets a few guesses first.
+    pub(crate) fn is_repaired(&self, prover: &mut Prover<'_>) -> bool {
+        let Some((position, _)) = self.failed else { return false };
+        let cube = prover.ledger.lemmas[position].cube.clone();
+        prover.within(prover.meter.allow_explanation(), |prover| {
+            let Some(mut induction) = Induction::start(prover, None) else { return false };
+            let Some(part) = induction.part_for(&cube) else { return false };
+            if induction.prover.meter.may_guess() {
+                induction.work_for_guesses = rations::REPAIR_GUESSES.of(STEP_QUERY);
                 induction.explains = false;
                 induction.establish(part);
                 induction.save_progress();
@@ -144,68 +111,56 @@ impl Prover<'_> {
         })
     }
 
-    /// Returns the result for each hint.
-    pub(crate) fn judge_hints(&mut self) -> Vec<HintStatus> {
-        (0..self.rules.hints.len()).map(|hint| self.judge_hint(hint)).collect()
-    }
+    /// Returns the result for a hint about states, unless it is unchecked.
+    pub(crate) fn judge(&self, prover: &mut Prover<'_>, hint: &Cube) -> Option<HintStatus> {
+        let induction = Induction::start(prover, None)?;
+        if let Some(part) = induction.part_for(hint)
+            && induction.first_unproved(part).is_none()
+        {
+            let parts = induction.with_dependencies(vec![part]);
+            let queries = parts.iter().flat_map(|part| &induction.proofs[part].queries);
+            let sources = queries.flat_map(|(_, refutation)| refutation.sources()).collect();
+            let restated = parts
+                .iter()
+                .filter_map(|part| induction.outline.restated.get(&part.cube_number()?));
+            let claims = Vec::from_iter(restated.copied());
+            return Some(HintStatus::Proved(assumptions_of_hint(prover, &claims, sources)));
+        }
 
-    fn judge_hint(&mut self, hint: usize) -> HintStatus {
-        let cube = self.rules.hints[hint].cube.clone();
-        let status = match self.rules.hints[hint].kind {
-            HintKind::Runs => {
-                let claim = self.proved_claims().find(|&it| self.entries[it].hint == Some(hint));
-                let Some(claim) = claim else { return HintStatus::Unknown(None) };
-                Some(HintStatus::Proved(self.assumptions_of_hint(&[claim], BTreeSet::new())))
-            }
-            HintKind::States => self.start_induction(None).map(|mut it| it.judge(&cube)),
-            HintKind::Rest => self.route.final_lemmas.get(&hint).cloned(),
-        };
-        status.unwrap_or(HintStatus::Unchecked)
+        let is_hint = |position: usize| prover.ledger.lemmas[position].cube == *hint;
+        match &self.failed {
+            Some((position, status)) if is_hint(*position) => Some(status.clone()),
+            _ => (0..self.passed).any(is_hint).then_some(HintStatus::Conditional),
+        }
     }
 }
 
+/// Tries to prove each hint about states from those that do not fail.
+pub(crate) fn establish_hints(prover: &mut Prover<'_>) {
+    let Some(mut induction) = Induction::start(prover, None) else { return };
+    induction.explains = false;
+    let hints = induction.context.rules.hints_of(HintKind::States);
+    for part in Vec::from_iter(hints.filter_map(|hint| induction.part_for(hint))) {
+        induction.establish(part);
+    }
+    induction.save_progress();
+}
+
 impl Induction<'_, '_> {
-    fn judge(&mut self, hint: &Cube) -> HintStatus {
-        if let Some(part) = self.number_of(hint).map(ProofPart::Reached)
-            && self.first_unproved(part).is_none()
-        {
-            return self.status_of_proved(part);
-        }
-
-        let is_hint = |position: usize| self.prover.lemmas[position].cube == *hint;
-        match &self.prover.route.failed_lemma {
-            Some((position, status)) if is_hint(*position) => status.clone(),
-            _ if (0..self.prover.route.passed_lemmas).any(is_hint) => HintStatus::Conditional,
-            _ => HintStatus::Unchecked,
-        }
-    }
-
-    fn status_of_proved(&mut self, hint: ProofPart) -> HintStatus {
-        let parts = self.with_dependencies(vec![hint]);
-        let queries = parts.iter().flat_map(|part| &self.proofs[part].queries);
-        let sources = queries.flat_map(|(_, refutation)| refutation.sources()).collect();
-        let restated =
-            parts.iter().filter_map(|part| self.outline.restated.get(&part.cube_number()?));
-        HintStatus::Proved(
-            self.prover.assumptions_of_hint(&Vec::from_iter(restated.copied()), sources),
-        )
-    }
-
     /// Returns the position of the first hint that a simulated run violates, with that run. The
     /// searches do the same for the lemmas without keywords.
     fn first_false_lemma(&mut self) -> Option<(usize, HintStatus)> {
-        if !self.prover.limits.simulates {
+        if !self.context.limits.simulates {
             return None;
         }
-        for (position, lemma) in self.prover.lemmas.clone().into_iter().enumerate() {
+        for (position, lemma) in self.prover.ledger.lemmas.clone().into_iter().enumerate() {
             if lemma.claim.is_none()
-                && let Some(number) = self.number_of(&lemma.cube)
-                && self.first_unproved(ProofPart::Reached(number)).is_some()
+                && let Some(part) = self.part_for(&lemma.cube)
+                && self.first_unproved(part).is_some()
                 && self.is_sampled(&lemma.cube)
-                && let Prover { task, rules, budget, .. } = &self.prover
-                && let Some(violation) = find_violation(task.program, rules, &lemma.cube, budget)
+                && let Some(violation) = find_violation(self.context, &lemma.cube)
             {
-                self.drop_part(ProofPart::Reached(number));
+                self.drop_part(part);
                 return Some((position, HintStatus::False(Box::new(violation))));
             }
         }
@@ -213,11 +168,11 @@ impl Induction<'_, '_> {
     }
 
     /// Proves the lemmas and what they need, and returns the position and the status of the first
-    /// that does not follow from the others.
-    fn first_open_lemma(&mut self) -> Option<(usize, HintStatus)> {
+    /// that does not follow from the others. `passed` becomes the number of those before it.
+    fn first_open_lemma(&mut self, passed: &mut usize) -> Option<(usize, HintStatus)> {
         self.resume_lemmas();
-        let numbers = self.prover.lemmas.iter().map_while(|lemma| self.number_of(&lemma.cube));
-        let mut lemmas = Vec::from_iter(numbers.map(ProofPart::Reached));
+        let ordered = self.prover.ledger.lemmas.iter();
+        let mut lemmas = Vec::from_iter(ordered.map_while(|lemma| self.part_for(&lemma.cube)));
 
         // Routine invariants can bring in further assumptions, so each lemma first does without.
         let mut open = lemmas.clone();
@@ -234,8 +189,11 @@ impl Induction<'_, '_> {
             if wave.is_empty() {
                 break;
             }
-            if self.prover.total_left() == 0 {
-                return self.first_unchecked(&lemmas);
+            if self.prover.meter.total_left() == 0 {
+                *passed = lemmas.iter().take_while(|lemma| self.proofs.contains_key(lemma)).count();
+                let position =
+                    lemmas.iter().position(|&lemma| self.first_unproved(lemma).is_some())?;
+                return Some((position, HintStatus::Unchecked));
             }
             let assumed = self.outline.parts.clone();
             for (part, open) in
@@ -254,10 +212,10 @@ impl Induction<'_, '_> {
         }
 
         let position = lemmas.len();
-        self.prover.route.passed_lemmas = position;
+        *passed = position;
         let Some((part, open, assumed)) = failure else {
             // The transition system cannot express the next lemma.
-            let is_left = position < self.prover.lemmas.len();
+            let is_left = position < self.prover.ledger.lemmas.len();
             return is_left.then_some((position, HintStatus::Unknown(None)));
         };
         let OpenObligation { obligation, model } = *open;
@@ -269,18 +227,10 @@ impl Induction<'_, '_> {
         Some((position, HintStatus::after(self.counterexample.take())))
     }
 
-    /// Returns the first lemma that lacks a proof because the route has run out of work.
-    fn first_unchecked(&mut self, lemmas: &[ProofPart]) -> Option<(usize, HintStatus)> {
-        let passed = lemmas.iter().take_while(|lemma| self.proofs.contains_key(lemma));
-        self.prover.route.passed_lemmas = passed.count();
-        let position = lemmas.iter().position(|&lemma| self.first_unproved(lemma).is_some())?;
-        Some((position, HintStatus::Unchecked))
-    }
-
     /// Assumes all stated cubes, including those that an earlier proof has given up.
     fn resume_lemmas(&mut self) {
-        for cube in self.prover.stated_cubes() {
-            if let Some(part) = self.number_of(&cube).map(ProofPart::Reached) {
+        for cube in self.prover.ledger.stated_cubes() {
+            if let Some(part) = self.part_for(&cube) {
                 self.suspended.remove(&part);
                 self.dropped.remove(&part);
                 self.outline.parts.insert(part);
@@ -299,23 +249,23 @@ impl Induction<'_, '_> {
         lemmas: &[ProofPart],
         prove: fn(&mut Induction<'_, '_>, ProofPart) -> Result<(), Box<OpenObligation>>,
     ) -> Vec<(ProofPart, Box<OpenObligation>)> {
-        let Prover { task, theory, limits, budget, .. } = *self.prover;
-        let Induction { system, outline, tables, .. } = &*self;
+        let allowance = self.prover.meter.allowance.for_each_query(self.context.limits.route);
+        let Induction { context, system, outline, tables, .. } = &*self;
         let attempt = |part, total| {
-            let mut prover = Prover::new(task, theory, limits, budget);
-            prover.allowance = prover.allowance.for_each_query(limits.route).with_total(total);
+            let mut prover = Prover::new(context);
+            prover.meter.allowance = allowance.with_total(total);
             let mut worker =
                 Induction::new(&mut prover, tables.clone(), Progress::new(system.clone()));
             worker.outline = outline.clone();
             let result = prove(&mut worker, part);
-            worker.into_attempt(part, result)
+            worker.into_result(part, result)
         };
 
-        let total = self.prover.total_left();
+        let total = self.prover.meter.total_left();
         let last_needed = AtomicUsize::new(wave.len());
         let spent = Vec::from_iter(wave.iter().map(|_| AtomicU64::new(0)));
         let mut attempts = Vec::from_iter(wave.iter().map(|_| None));
-        budget.threads.share(&mut attempts, |index, slot| {
+        context.budget.threads.share(&mut attempts, |index, slot| {
             let earlier = spent[..index].iter().map(|work| work.load(Ordering::Relaxed));
             let left = total.saturating_sub(earlier.sum());
             if index <= last_needed.load(Ordering::Relaxed) && left > 0 {
@@ -331,11 +281,11 @@ impl Induction<'_, '_> {
         let mut failures = Vec::new();
         for (&part, attempt) in wave.iter().zip(attempts.into_iter().flatten()) {
             // The thread has already reported this work as progress.
-            self.prover.work_spent += attempt.work.min(self.prover.total_left());
-            if self.prover.total_left() == 0 {
+            self.prover.meter.work_spent += attempt.work.min(self.prover.meter.total_left());
+            if self.prover.meter.total_left() == 0 {
                 break;
             }
-            self.prover.queries += attempt.queries;
+            self.prover.meter.queries += attempt.queries;
             match attempt.result {
                 Ok(proof) => {
                     if attempt.is_split {
@@ -349,12 +299,16 @@ impl Induction<'_, '_> {
         failures
     }
 
-    fn into_attempt(mut self, part: ProofPart, result: Result<(), Box<OpenObligation>>) -> Attempt {
-        Attempt {
+    fn into_result(
+        mut self,
+        part: ProofPart,
+        result: Result<(), Box<OpenObligation>>,
+    ) -> PartResult {
+        PartResult {
             result: result.map(|()| self.proofs.remove(&part).unwrap_or_default()),
             is_split: part.cube_number().is_some_and(|it| self.outline.split.contains(&it)),
-            queries: self.prover.queries,
-            work: self.prover.work_spent,
+            queries: self.prover.meter.queries,
+            work: self.prover.meter.work_spent,
         }
     }
 
@@ -365,11 +319,12 @@ impl Induction<'_, '_> {
             return self.prove_part(part);
         }
         let has_cases = part.cube_number().is_some_and(|number| !self.is_static(number));
-        let share = if has_cases { share::WHOLE_LEMMA } else { share::ALL };
-        let as_whole = self.prover.allowance.for_each_query(share.of(self.prover.limits.route));
+        let share = if has_cases { rations::WHOLE_LEMMA } else { rations::ALL };
+        let as_whole =
+            self.prover.meter.allowance.for_each_query(share.of(self.context.limits.route));
         let mut result = self.within(as_whole, |induction| induction.prove_part(part));
         let skips_whole = false;
-        plant_bug!(self.prover.limits.skipped_obligation, "all cases", skips_whole = true);
+        plant_bug!(self.context.omitted, "all cases", skips_whole = true);
 
         if result.is_err() && self.reads_count(part) {
             self.compares_counts = true;

@@ -16,7 +16,6 @@ use crate::translate::names::{relation_names, remembered_message};
 use crate::translate::rules::{
     AggregateKind, ClauseLiteral, PredicateId, PredicateKind, PredicateStructure,
 };
-use crate::translate::views::predicates_in_assumptions;
 use dedalus::plant_bug;
 use dedalus::program::cube::{Aspect, Cube, RelationAspect};
 use itertools::Itertools as _;
@@ -80,11 +79,7 @@ impl Induction<'_, '_> {
         }
         let mut query = self.step_query("no step leads to");
         query.is_prophetic = is_prophetic(&self.outline.cubes[&number]);
-        plant_bug!(
-            self.prover.limits.skipped_obligation,
-            "ordinary first",
-            query.is_prophetic = true
-        );
+        plant_bug!(self.context.omitted, "ordinary first", query.is_prophetic = true);
         if query.is_prophetic {
             query.second = Some(self.system.later.clone());
         }
@@ -94,7 +89,7 @@ impl Induction<'_, '_> {
     /// Divides a query about a step into cases: that the step receives a fact of the first
     /// predicate that can arrive, or else of the second, and so on, or else nothing.
     fn split_by_trigger(&self, mut remaining: Obligation) -> Vec<Obligation> {
-        let program = self.prover.task.program;
+        let program = self.context.program;
         let rules = &self.system.encoding.program;
         let mut cases = Vec::new();
         for (&predicate, copy) in &self.system.batch {
@@ -110,7 +105,7 @@ impl Induction<'_, '_> {
             remaining.encoding.forbid(AxiomSource::Goal, vec![arrives]);
         }
 
-        plant_bug!(self.prover.limits.skipped_obligation, "all cases", return cases);
+        plant_bug!(self.context.omitted, "all cases", return cases);
         remaining.title.push_str(", in the case of an idle step");
         cases.push(remaining);
         cases
@@ -156,7 +151,7 @@ impl Induction<'_, '_> {
         query.compares_counts |= self.compares_counts;
 
         let cube = &self.outline.cubes[&number];
-        let text = cubes::show(cube, self.prover.task.program, &self.system.encoding.program);
+        let text = cubes::show(cube, self.context.program, &self.system.encoding.program);
         query.title = format!("{} `{text}`", query.title);
         Some(query)
     }
@@ -278,7 +273,7 @@ impl Induction<'_, '_> {
         let is_wanted = aspects.contains(&aspect);
         let is_in_lemma = !aspects.is_empty()
             && self
-                .prover
+                .context
                 .rules
                 .hints
                 .iter()
@@ -314,7 +309,7 @@ impl Induction<'_, '_> {
         }
 
         let is_stored = aspect == Aspect::Kept && rules.has_state(predicate);
-        let is_generated_relation = predicate.index() < self.prover.task.program.relations.len();
+        let is_generated_relation = predicate.index() < self.context.program.relations.len();
         let collects_it = PredicateKind::Aggregate(AggregateKind::Collection, predicate);
         let has_set_elements = rules.predicates.iter().any(|set| set.kind == collects_it);
         let is_sent = matches!(aspect, Aspect::Flying | Aspect::Sent);
@@ -322,7 +317,7 @@ impl Induction<'_, '_> {
     }
 
     fn is_memory_of_once(&self, predicate: PredicateId) -> bool {
-        remembered_message(self.prover.task.program, predicate).is_some()
+        remembered_message(self.context.program, predicate).is_some()
     }
 
     /// Returns axioms that have no model if an obligation follows from the invariant.
@@ -341,7 +336,7 @@ impl Induction<'_, '_> {
 
         // All predicates of an encoding are static, so "at some time" just reads their facts.
         let structure = PredicateStructure::new(&encoding.rules);
-        let run = SymbolicRun::new(self.prover.any_run_setting(&encoding.rules, &structure));
+        let run = SymbolicRun::new(self.context.any_run_setting(&encoding.rules, &structure));
         let has_match = run.untimed_body(&encoding.given).into_existential();
         let mut axioms =
             vec![Axiom::fact("counterexample", has_match).because(AxiomSource::Goal, "")];
@@ -458,7 +453,7 @@ impl Induction<'_, '_> {
         predicates.extend(obligation.reordered.iter().flat_map(|state| state.values()));
         predicates.extend(self.second_tables(obligation).into_values());
         predicates.extend(&encoding.also_reported);
-        predicates.extend(predicates_in_assumptions(&encoding.rules));
+        predicates.extend(encoding.rules.predicates_in_assumptions());
         predicates
     }
 }

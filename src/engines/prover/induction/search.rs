@@ -9,10 +9,11 @@ use super::{Induction, Obligation};
 use crate::claims::outline::{PartProof, ProofPart};
 use crate::cubes::{self, Column, CubeMatcher, NumericFacts};
 use crate::encoding::EncodedFacts;
-use crate::guess::Vocabulary;
-use crate::guess::generalize::{self, BadState, Generalizer};
-use crate::guess::samples::SampleSet;
-use crate::schedule::{STEP_QUERY, share};
+use crate::guess::{
+    BadState, Generalizer, MAX_COST_NEAR_GOAL, SampleSet, Vocabulary, max_cost_to_support,
+};
+use crate::rations::{self, MAX_WORK_FOR_GOAL, QUICK_WORK, STEP_QUERY};
+use crate::rule::Prover;
 use crate::system::Version;
 use crate::translate::rules::{ClausalProgram, ClauseLiteral, PredicateId, PredicateKind};
 use dedalus::program::cube::{Aspect, Cube, RelationAspect};
@@ -23,12 +24,6 @@ use std::sync::Arc;
 
 /// A part is given up after this many counterexamples.
 const MAX_COUNTEREXAMPLES: usize = 40;
-
-/// The work that is enough for most queries.
-const QUICK_WORK: u64 = 200_000;
-
-/// The same for a goal or a lemma of the user, which nothing else can replace.
-const MAX_WORK_FOR_GOAL: u64 = 5 * STEP_QUERY;
 
 /// The number of values of each class in a small counterexample, apart from constants.
 const FEW_VALUES: usize = 3;
@@ -43,8 +38,8 @@ pub(super) struct OpenObligation {
 impl Induction<'_, '_> {
     /// Tries to prove a part, along with all cubes that it turns out to need, and returns whether
     /// that succeeded. If not, [`Self::counterexample`] gets the most helpful counterexample.
-    pub(super) fn establish(&mut self, root: ProofPart) -> bool {
-        let work_limit = self.prover.work_spent + self.work_for_guesses;
+    pub(crate) fn establish(&mut self, root: ProofPart) -> bool {
+        let work_limit = self.prover.meter.work_spent + self.work_for_guesses;
         let mut attempted = BTreeSet::new();
         let mut failure_counts = BTreeMap::<ProofPart, usize>::new();
         let mut failures = Vec::new();
@@ -52,7 +47,7 @@ impl Induction<'_, '_> {
             self.resume_suspended();
         }
 
-        while !self.dropped.contains(&root) && !self.prover.is_out_of_budget() {
+        while !self.dropped.contains(&root) && !self.prover.meter.is_out_of_budget() {
             let Some(part) = self.first_unproved(root) else { return true };
             attempted.insert(part);
             let Err(open) = self.prove_part(part) else { continue };
@@ -79,7 +74,7 @@ impl Induction<'_, '_> {
             if guess.is_none() {
                 // A search that may not guess at all goes on, with fewer of its initial cubes.
                 let is_out_of_guesses =
-                    self.work_for_guesses > 0 && self.prover.work_spent >= work_limit;
+                    self.work_for_guesses > 0 && self.prover.meter.work_spent >= work_limit;
                 if is_out_of_guesses {
                     break;
                 }
@@ -100,7 +95,7 @@ impl Induction<'_, '_> {
 
     /// Proves a part from the current invariant, or returns its first obligation that stays open.
     pub(super) fn prove_part(&mut self, part: ProofPart) -> Result<(), Box<OpenObligation>> {
-        let for_goal = MAX_WORK_FOR_GOAL.max(self.prover.limits.route);
+        let for_goal = MAX_WORK_FOR_GOAL.max(self.context.limits.route);
         let max_work = if self.is_guess(part) { STEP_QUERY } else { for_goal };
         self.prove_part_by(part, |induction, obligation| induction.decide(obligation, max_work))
     }
@@ -111,7 +106,7 @@ impl Induction<'_, '_> {
     }
 
     pub(super) fn is_guess(&self, part: ProofPart) -> bool {
-        self.cube_of(part).is_some_and(|cube| !self.prover.stated_cubes().contains(cube))
+        self.cube_of(part).is_some_and(|cube| !self.prover.ledger.stated_cubes().contains(cube))
     }
 
     /// The solver uses whichever guesses come first, and each may need many more. So before we
@@ -132,7 +127,7 @@ impl Induction<'_, '_> {
         self.outline.parts.remove(&part);
         let is_needed = users.into_iter().any(|user| {
             self.prove_part_by(user, |induction, obligation| {
-                induction.solve(obligation, STEP_QUERY / 5)
+                induction.solve(obligation, rations::WITHOUT_GUESS.of(STEP_QUERY))
             })
             .is_err()
         });
@@ -166,8 +161,7 @@ impl Induction<'_, '_> {
             };
 
             // Only the cubes in the unsatisfiable core need proofs of their own.
-            let work = refutation.trim(STEP_QUERY, self.prover.budget);
-            self.prover.spend(work);
+            self.prover.meter.trim(&mut refutation, STEP_QUERY);
             for source in refutation.sources() {
                 if let AxiomSource::Invariant(index) = source {
                     proof.needs.insert(assumed[index]);
@@ -196,7 +190,7 @@ impl Induction<'_, '_> {
     }
 
     /// Assumes those parts again that have failed only without guesses.
-    pub(super) fn resume_suspended(&mut self) {
+    pub(crate) fn resume_suspended(&mut self) {
         for part in std::mem::take(&mut self.suspended) {
             self.dropped.remove(&part);
             self.outline.parts.insert(part);
@@ -209,14 +203,16 @@ impl Induction<'_, '_> {
             return false;
         }
         let count = self.outline.parts.len();
-        let mut cubes = self.prover.routine_invariants().to_vec();
+        let mut cubes = self.prover.guesser.routine_invariants(&mut self.prover.meter).to_vec();
         let has_prophecy = self.outline.cubes.values().any(cubes::is_prophetic);
         if self.vocabulary == Vocabulary::History || has_prophecy {
-            cubes.extend(self.prover.history_invariants(&self.ghost_events(), has_prophecy));
+            let events = self.ghost_events();
+            let Prover { guesser, meter, .. } = self.prover;
+            cubes.extend(guesser.history_invariants(&events, has_prophecy, meter));
         }
         for cube in &cubes {
             tracing::trace!(
-                cube = cubes::show(cube, self.prover.task.program, &self.prover.rules),
+                cube = cubes::show(cube, self.context.program, &self.context.rules),
                 "from a template"
             );
             if let Some(number) = self.assume(cube.clone())
@@ -232,16 +228,12 @@ impl Induction<'_, '_> {
 
     /// Returns the cube of a part, for the log.
     fn show_part(&self, part: ProofPart) -> Option<String> {
-        Some(cubes::show(
-            self.cube_of(part)?,
-            self.prover.task.program,
-            &self.system.encoding.program,
-        ))
+        Some(cubes::show(self.cube_of(part)?, self.context.program, &self.system.encoding.program))
     }
 
     /// Whether to look for a further cube on behalf of a part that has failed this often.
     fn deserves_guess(&mut self, part: ProofPart, failure_count: usize, work_limit: u64) -> bool {
-        if failure_count > MAX_COUNTEREXAMPLES || self.prover.work_spent >= work_limit {
+        if failure_count > MAX_COUNTEREXAMPLES || self.prover.meter.work_spent >= work_limit {
             return false;
         }
         // The initial cubes were not fitted to the simulated states, which may well refute them.
@@ -255,8 +247,10 @@ impl Induction<'_, '_> {
 
     /// Whether a bounded search finds a simulated state that matches a cube.
     pub(crate) fn is_sampled(&mut self, cube: &Cube) -> bool {
-        CubeMatcher::new(cube)
-            .matches_any(&self.prover.sampled_states(SampleSet::Training), STEP_QUERY)
+        CubeMatcher::new(cube).matches_any(
+            &self.prover.guesser.sampled_states(SampleSet::Training, &mut self.prover.meter),
+            STEP_QUERY,
+        )
     }
 
     /// Tries to add a cube that excludes the counterexample to `part`, which `root` rests on.
@@ -269,8 +263,8 @@ impl Induction<'_, '_> {
     ) -> Option<usize> {
         let is_near_root = part == root || self.proofs[&root].needs.contains(&part);
         let max_cost = match self.cube_of(part) {
-            Some(cube) if !is_near_root => generalize::max_cost_to_support(cube),
-            _ => generalize::MAX_COST_NEAR_GOAL,
+            Some(cube) if !is_near_root => max_cost_to_support(cube),
+            _ => MAX_COST_NEAR_GOAL,
         };
         if let Some(model) = &open.model
             && let Some(number) = self.guess_cube(&open.obligation, model, max_cost)
@@ -305,7 +299,8 @@ impl Induction<'_, '_> {
         if obligation.is_about_first_state() {
             return None;
         }
-        let simulated = self.prover.sampled_states(SampleSet::Training);
+        let simulated =
+            self.prover.guesser.sampled_states(SampleSet::Training, &mut self.prover.meter);
         let samples = self.presumed_reachable.iter().chain(&*simulated).collect();
         let bad_states = self.bad_states(obligation, model);
 
@@ -320,14 +315,14 @@ impl Induction<'_, '_> {
             }
         };
         let mut generalizer = Generalizer::new(&self.system.encoding.program, samples, &is_wanted);
-        let cheapest = generalizer.cheapest_cube(&bad_states, max_cost, self.prover.budget);
-        self.prover.spend(generalizer.work());
+        let cheapest = generalizer.cheapest_cube(&bad_states, max_cost, self.context.budget);
+        self.prover.meter.spend(generalizer.work());
         let (cube, excluded) = cheapest?;
 
         let number = self.assume(cube)?;
         tracing::trace!(
             cube = self.show_part(ProofPart::Reached(number)),
-            work = self.prover.work_spent,
+            work = self.prover.meter.work_spent,
             "guessed"
         );
         if excluded.reordered.is_some() {
@@ -356,7 +351,7 @@ impl Induction<'_, '_> {
         } else {
             obligation.encoding.negatively_read()
         };
-        let compares_stamps = self.vocabulary == Vocabulary::Free || self.prover.rules.has_fifo();
+        let compares_stamps = self.vocabulary == Vocabulary::Free || self.context.rules.has_fifo();
         let read_state = |copies: BTreeMap<RelationAspect, PredicateId>,
                           reordered: Option<&'o EncodedFacts>| {
             let absence_matters = copies
@@ -433,7 +428,7 @@ impl Induction<'_, '_> {
             && let Some(cut) = self.with_cut_recursion(obligation)
             && let QueryResult::Saturated(_) = self.solve(&cut, QUICK_WORK)
         {
-            max_work = share::BEHIND_RECURSION.of(max_work);
+            max_work = rations::BEHIND_RECURSION.of(max_work);
         }
 
         // A query that reorders updates encodes several steps instead of one.
@@ -445,7 +440,7 @@ impl Induction<'_, '_> {
     /// lemmas allow, if there are such views.
     pub(super) fn with_cut_recursion(&self, obligation: &Obligation) -> Option<Obligation> {
         let has_recursion = self.system.encoding.structure.is_recursive.contains(&true);
-        (has_recursion && self.prover.has_route())
+        (has_recursion && self.context.has_route())
             .then(|| Obligation { cuts_recursion: true, ..obligation.clone() })
     }
 
@@ -457,7 +452,7 @@ impl Induction<'_, '_> {
             .system
             .kept(Version::Before)
             .into_iter()
-            .filter(|&(predicate, _)| self.prover.rules.predicates[predicate].is_part);
+            .filter(|&(predicate, _)| self.context.rules.predicates[predicate].is_part);
         reachable.extend(stored.map(|(predicate, copy)| ((Aspect::Kept, predicate), copy)));
         let reordered = self.visible_tables(self.aspects, obligation.reordered.as_ref());
         let second = self.second_tables(&obligation);
@@ -476,13 +471,13 @@ impl Induction<'_, '_> {
             encoding.forbid(AxiomSource::Goal, vec![encoding.has(Some(&copy), &row), is_large]);
         }
 
-        self.solve(&obligation, STEP_QUERY / 6)
+        self.solve(&obligation, rations::SMALL_STATE.of(STEP_QUERY))
     }
 
     pub(super) fn solve(&mut self, obligation: &Obligation, max_work: u64) -> QueryResult {
         let effort =
-            QueryLimits { max_cost: None, work: self.prover.allowance.query.min(max_work) };
-        let work_before = self.prover.work_spent;
+            QueryLimits { max_cost: None, work: self.prover.meter.allowance.query.min(max_work) };
+        let work_before = self.prover.meter.work_spent;
         let axioms = self.axioms(obligation);
         let portfolio = if max_work < STEP_QUERY {
             vec![PortfolioEntry::only(axioms)]
@@ -491,7 +486,7 @@ impl Induction<'_, '_> {
             let first_share = if self.after_updates.is_empty() { 1 } else { 4 };
             two_strategies(axioms, first_share)
         };
-        let result = self.prover.refute(portfolio, effort);
+        let result = self.prover.meter.refute(portfolio, effort);
         let answer = match result {
             QueryResult::Unsatisfiable(_) => "holds",
             QueryResult::Saturated(_) => "fails",
@@ -499,7 +494,7 @@ impl Induction<'_, '_> {
         };
         tracing::trace!(
             answer,
-            work = self.prover.work_spent - work_before,
+            work = self.prover.meter.work_spent - work_before,
             obligation.title,
             "asked"
         );

@@ -47,7 +47,7 @@ pub(crate) fn from_obligation(
     model: &PartialModel,
     lemma: Option<&Cube>,
 ) -> CandidateCounterexample {
-    let program = induction.prover.task.program;
+    let program = induction.context.program;
     let rules = &*obligation.encoding.program;
     let sections = read_sections(induction, obligation, model);
 
@@ -75,7 +75,7 @@ pub(crate) fn from_obligation(
     if may_simulate && is_about_updates && is_order_enough && !lines.is_empty() {
         // Without guesses, we only get here through `crate::explain`, whose goal is already
         // refuted.
-        let addressees = if induction.prover.limits.guesses {
+        let addressees = if induction.prover.meter.may_guess() {
             Addressees::Compared
         } else {
             Addressees::Ignored

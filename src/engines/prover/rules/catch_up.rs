@@ -46,8 +46,8 @@
 //! | [`tables`] | that keys hold, that sequence numbers rise, and that messages do not repeat |
 //! | [`lemmas`] | the written and the inferred lemmas |
 //!
-//! [`search`] and [`instantiation`] only decide what to try. [`crate::confluence`] concludes from
-//! the claims that the outputs agree.
+//! [`passes`], [`search`] and [`instantiation`] only decide what to try. [`crate::confluence`]
+//! concludes from the claims that the outputs agree.
 //!
 //! Tests leave out the side conditions one at a time, each as a deliberate bug, and check
 //! that a wrong program is then proved.
@@ -61,25 +61,32 @@ mod inclusion;
 mod instantiation;
 pub(crate) mod law;
 mod lemmas;
+mod passes;
 mod prefix;
+mod reasons;
 mod search;
 pub(crate) mod steps;
 mod tables;
 mod two_runs;
 
-pub(crate) use failure::FailedQuery;
-pub(crate) use search::CatchUpSearch;
+pub(crate) use failure::simplify_failure;
 
-use super::run_axioms::query::QueryExtent;
 use crate::claims::confluence::ConfluenceClaim;
-use crate::claims::{ClaimId, ProofClaim, Prover};
+use crate::claims::outline::Outline;
+use crate::claims::{ClaimId, Ledger, ProofClaim, Refutations, RuleName};
+use crate::confluence::arguments::PolarityUse;
+use crate::context::Context;
+use crate::rations::{NO_WORK, Pass};
+use crate::rule::{Prover, Query, QueryExtent, Rule};
 use crate::translate::rules::{ClauseAtom, PredicateId};
+use classifier::proof_rule::ProofRule;
 use dedalus::plant_bug;
 use dedalus::program::Feature;
 use dedalus::program::cube::Cube;
 use law::{Law, actor, current, in_first_run};
-use smt::terms::{Axiom, AxiomSource};
-use std::collections::BTreeSet;
+use smt::instantiation::QueryLimits;
+use smt::terms::AxiomSource;
+use std::collections::{BTreeMap, BTreeSet};
 use steps::StepTheory;
 
 /// Returns whether the rule covers programs with a feature.
@@ -132,145 +139,174 @@ struct CatchUpObligation {
     violation: Vec<Law>,
 }
 
-/// An obligation as axioms, which must have no model.
-pub(crate) struct CatchUpQuery {
-    pub title: String,
-    pub axioms: Vec<Axiom>,
+/// The rule, with the state of its [search](mod@search).
+pub(crate) struct ByCatchUp {
+    pass: Pass,
+    pub polarity: PolarityUse,
+    /// The sources of the axioms that its queries must do without.
+    pub withheld: BTreeSet<AxiomSource>,
+    /// The limits for each query.
+    effort: QueryLimits,
+    /// The claims that a query may assume before they are proved.
+    candidates: Vec<ClaimId>,
+    failed: BTreeSet<ClaimId>,
+    /// The proofs that count once all claims that they use have one too.
+    conditional: BTreeMap<ClaimId, Refutations>,
 }
 
-impl<'p> Prover<'p> {
-    /// Whether [claims towards confluence](ConfluenceClaim) can be made about the program.
-    pub(crate) fn can_compare_runs(&self) -> bool {
-        plant_bug!(self.limits.skipped_obligation, "no faults", return true);
-        let program = self.task.program;
-        program.is_supported_by(supports) && program.may_rules().all(|rule| rule.limit.is_some())
+impl ByCatchUp {
+    pub(crate) fn new(pass: Pass) -> Self {
+        ByCatchUp {
+            pass,
+            polarity: PolarityUse::Allowed,
+            withheld: BTreeSet::new(),
+            effort: NO_WORK,
+            candidates: Vec::new(),
+            failed: BTreeSet::new(),
+            conditional: BTreeMap::new(),
+        }
+    }
+}
+
+impl Rule for ByCatchUp {
+    fn name(&self) -> RuleName {
+        RuleName::Standard(ProofRule::CatchUp)
     }
 
-    /// Returns `roots` and all that they depend on, including the guards of inputs.
-    pub(crate) fn global_cone(
-        &self,
-        roots: impl IntoIterator<Item = PredicateId>,
-    ) -> BTreeSet<PredicateId> {
-        let follows_arrivals = true;
-        self.rules.dependencies(roots, &BTreeSet::new(), follows_arrivals)
+    fn applies(&self, ledger: &Ledger<'_>, _: ClaimId) -> bool {
+        can_compare_runs(ledger.context)
     }
 
-    /// Returns the queries that prove a claim from the `assumed` ones, or `None` if this rule
-    /// cannot prove such a claim.
-    pub(crate) fn catch_up_queries(
-        &self,
+    fn obligations(
+        &mut self,
+        prover: &mut Prover<'_>,
         claim: ClaimId,
-        assumed: &[ClaimId],
-        extent: QueryExtent,
-    ) -> Option<Vec<CatchUpQuery>> {
+        _: &mut Outline,
+    ) -> Option<Vec<Query>> {
+        // The assertions of a certificate show which claims it uses, and whether as hypotheses.
+        let assumed = Vec::from_iter(prover.ledger.proved_claims());
         let guesses = &[];
-        self.catch_up_queries_given(claim, assumed, guesses, extent)
+        queries(&prover.ledger, claim, &assumed, guesses, QueryExtent::All)
     }
 
-    /// Like [`Self::catch_up_queries`], but takes some invariants for granted. So with any
-    /// `guesses`, the queries prove nothing.
-    fn catch_up_queries_given(
-        &self,
-        claim: ClaimId,
-        assumed: &[ClaimId],
-        guesses: &[Cube],
-        extent: QueryExtent,
-    ) -> Option<Vec<CatchUpQuery>> {
-        let goal = &self.entries[claim].claim;
-        let cone = match extent {
-            QueryExtent::All => PredicateId::range(self.rules.predicates.len()).collect(),
-            QueryExtent::Cone => {
-                let claims = assumed.iter().chain([&claim]);
-                self.global_cone(claims.flat_map(|&claim| self.entries[claim].claim.predicates()))
-            }
-        };
-        let mut theory = StepTheory::new(self, &cone);
-        if !self.can_compare_runs() || !theory.describes(goal) {
-            return None;
+    fn attempt(&mut self, prover: &mut Prover<'_>, claims: &[ClaimId]) {
+        for &claim in claims {
+            self.search(prover, claim);
         }
-        let assumed = assumed.iter().filter(|&&claim| theory.describes(&self.entries[claim].claim));
-        let assumed = Vec::from_iter(assumed.copied());
-
-        let mut of_one_run = theory.laws_of_one_run();
-        let is_invariant =
-            |&claim: &ClaimId| matches!(self.entries[claim].claim, ProofClaim::Invariant(_));
-        if extent == QueryExtent::All || assumed.iter().any(is_invariant) {
-            of_one_run.extend(theory.laws_of_moments());
-        }
-        of_one_run.extend(theory.laws_of_guesses(guesses));
-        for &lemma in &assumed {
-            of_one_run.extend(self.cite(lemma, "claim", theory.lemma_laws(lemma)));
-        }
-        let of_two_runs = theory.laws_of_fair_runs();
-
-        let mut queries = Vec::new();
-        for CatchUpObligation { title, phase, violation } in theory.obligations(claim)? {
-            let is_step = Law::fact([theory.step(&current(), &actor(&self.rules))]);
-            let goal_laws = [is_step, Law::fact([in_first_run(&current())])].into_iter();
-            let mut laws = law::numbered("goal", AxiomSource::Goal, goal_laws.chain(violation));
-            for &other in &assumed {
-                laws.extend(self.assumed_laws(&mut theory, other, &phase));
-            }
-            laws.extend_from_slice(&of_one_run);
-            if phase.compares_runs() {
-                laws.extend_from_slice(&of_two_runs);
-            }
-            queries.push((title, laws));
-        }
-        Some(instantiation::queries(&theory, queries, extent))
     }
+}
 
-    /// Returns what an obligation may assume of a claim of this rule: the
-    /// hypothesis, if both belong to the same induction, and the whole claim once it is proved.
-    fn assumed_laws(
-        &self,
-        theory: &mut StepTheory<'_>,
-        assumed: ClaimId,
+/// Whether [claims towards confluence](ConfluenceClaim) can be made about the program.
+pub(crate) fn can_compare_runs(context: &Context<'_>) -> bool {
+    plant_bug!(context.omitted, "no faults", return true);
+    let program = context.program;
+    program.is_supported_by(supports) && program.may_rules().all(|rule| rule.limit.is_some())
+}
 
-        phase: &Phase,
-    ) -> Vec<Law> {
-        use ConfluenceClaim::*;
-        let Some(claim) = self.confluence_claim(assumed) else { return Vec::new() };
-        let subject = claim.predicates().first().and_then(|&first| theory.described(first));
-        let Some(subject) = subject else { return Vec::new() };
-
-        let is_about_one_run = matches!(phase, Phase::Holding | Phase::Storing);
-        let hypothesis = match claim {
-            Table(table) if is_about_one_run => theory.table_hypothesis(table),
-            Unique(_, width) if is_about_one_run => {
-                let includes_current = *phase == Phase::Storing;
-                vec![theory.uniqueness_hypothesis(subject, *width, includes_current)]
-            }
-            _ if !phase.compares_runs() => Vec::new(),
-            Ever(_) => theory.inclusion_hypothesis(subject, None, phase),
-            Best(_, better) => theory.inclusion_hypothesis(subject, Some(*better), phase),
-            Sequence(machine) => theory.prefix_hypothesis(machine, phase),
-            Table(_) | Unique(..) | SameSends(_) | SentOnce(_) | Late(_) | Ultimate(_) => {
-                Vec::new()
-            }
-        };
-        let whole = match claim {
-            _ if !self.is_proved(assumed) => Vec::new(),
-            Table(table) => theory.table_laws(table),
-            Unique(_, width) => theory.uniqueness_laws(subject, *width),
-            SentOnce(_) => vec![theory.single_send_law(subject)],
-            Ever(_) if phase.compares_runs() => theory.inclusion_laws(subject),
-            _ => Vec::new(),
-        };
-        [self.cite(assumed, "hypothesis", hypothesis), self.cite(assumed, "claim", whole)].concat()
+/// Returns the queries that prove a claim from the `assumed` ones, or `None` if this rule cannot
+/// prove such a claim. They take `guesses` for granted, so with any of these they prove nothing.
+fn queries(
+    ledger: &Ledger<'_>,
+    claim: ClaimId,
+    assumed: &[ClaimId],
+    guesses: &[Cube],
+    extent: QueryExtent,
+) -> Option<Vec<Query>> {
+    let context = ledger.context;
+    let goal = &ledger[claim].claim;
+    let cone = match extent {
+        QueryExtent::All => PredicateId::range(context.rules.predicates.len()).collect(),
+        QueryExtent::Cone => {
+            let claims = assumed.iter().chain([&claim]);
+            context.rules.global_cone(claims.flat_map(|&claim| ledger[claim].claim.predicates()))
+        }
+    };
+    let mut theory = StepTheory::new(context, &cone);
+    if !theory.describes(goal) {
+        return None;
     }
+    let assumed = assumed.iter().filter(|&&claim| theory.describes(&ledger[claim].claim));
+    let assumed = Vec::from_iter(assumed.copied());
 
-    /// Names laws after their claim. The check of a certificate reads `role` from these names.
-    fn cite(&self, claim: ClaimId, role: &str, laws: Vec<Law>) -> Vec<Law> {
-        law::numbered(&format!("{role}.{claim}"), AxiomSource::Claim(claim.index()), laws)
+    let mut of_one_run = theory.laws_of_one_run();
+    let is_invariant = |&claim: &ClaimId| matches!(ledger[claim].claim, ProofClaim::Invariant(_));
+    if extent == QueryExtent::All || assumed.iter().any(is_invariant) {
+        of_one_run.extend(theory.laws_of_moments());
     }
+    of_one_run.extend(theory.laws_of_guesses(guesses));
+    for &lemma in &assumed {
+        of_one_run.extend(cite(lemma, "claim", theory.lemma_laws(ledger, lemma)));
+    }
+    let of_two_runs = theory.laws_of_fair_runs();
+
+    let mut queries = Vec::new();
+    for CatchUpObligation { title, phase, violation } in theory.obligations(ledger, claim)? {
+        let is_step = Law::fact([theory.step(&current(), &actor(&context.rules))]);
+        let goal_laws = [is_step, Law::fact([in_first_run(&current())])].into_iter();
+        let mut laws = law::numbered("goal", AxiomSource::Goal, goal_laws.chain(violation));
+        for &other in &assumed {
+            laws.extend(assumed_laws(ledger, &mut theory, other, &phase));
+        }
+        laws.extend_from_slice(&of_one_run);
+        if phase.compares_runs() {
+            laws.extend_from_slice(&of_two_runs);
+        }
+        queries.push((title, laws));
+    }
+    Some(instantiation::queries(&theory, queries, extent))
+}
+
+/// Returns what an obligation may assume of a claim of this rule: the
+/// hypothesis, if both belong to the same induction, and the whole claim once it is proved.
+fn assumed_laws(
+    ledger: &Ledger<'_>,
+    theory: &mut StepTheory<'_>,
+    assumed: ClaimId,
+    phase: &Phase,
+) -> Vec<Law> {
+    use ConfluenceClaim::*;
+    let Some(claim) = ledger.confluence_claim(assumed) else { return Vec::new() };
+    let subject = claim.predicates().first().and_then(|&first| theory.described(first));
+    let Some(subject) = subject else { return Vec::new() };
+
+    let is_about_one_run = matches!(phase, Phase::Holding | Phase::Storing);
+    let hypothesis = match claim {
+        Table(table) if is_about_one_run => theory.table_hypothesis(table),
+        Unique(_, width) if is_about_one_run => {
+            let includes_current = *phase == Phase::Storing;
+            vec![theory.uniqueness_hypothesis(subject, *width, includes_current)]
+        }
+        _ if !phase.compares_runs() => Vec::new(),
+        Ever(_) => theory.inclusion_hypothesis(subject, None, phase),
+        Best(_, better) => theory.inclusion_hypothesis(subject, Some(*better), phase),
+        Sequence(machine) => theory.prefix_hypothesis(machine, phase),
+        Table(_) | Unique(..) | SameSends(_) | SentOnce(_) | Late(_) | Ultimate(_) => Vec::new(),
+    };
+    let whole = match claim {
+        _ if !ledger.is_proved(assumed) => Vec::new(),
+        Table(table) => theory.table_laws(table),
+        Unique(_, width) => theory.uniqueness_laws(subject, *width),
+        SentOnce(_) => vec![theory.single_send_law(subject)],
+        Ever(_) if phase.compares_runs() => theory.inclusion_laws(subject),
+        _ => Vec::new(),
+    };
+    [cite(assumed, "hypothesis", hypothesis), cite(assumed, "claim", whole)].concat()
+}
+
+/// Names laws after their claim. The check of a certificate reads `role` from these names.
+fn cite(claim: ClaimId, role: &str, laws: Vec<Law>) -> Vec<Law> {
+    law::numbered(&format!("{role}.{claim}"), AxiomSource::Claim(claim.index()), laws)
 }
 
 impl StepTheory<'_> {
-    fn obligations(&mut self, claim: ClaimId) -> Option<Vec<CatchUpObligation>> {
+    fn obligations(
+        &mut self,
+        ledger: &Ledger<'_>,
+        claim: ClaimId,
+    ) -> Option<Vec<CatchUpObligation>> {
         use ConfluenceClaim::*;
-        let Some(goal) = self.prover.confluence_claim(claim) else {
-            return Some(vec![self.key_obligation(claim)?]);
+        let Some(goal) = ledger.confluence_claim(claim) else {
+            return Some(vec![self.key_obligation(ledger, claim)?]);
         };
 
         let subject = self.described(*goal.predicates().first()?)?;

@@ -59,143 +59,205 @@ mod plans;
 mod queries;
 mod runs;
 
-use crate::claims::{ClaimId, Prover};
+use crate::claims::outline::Outline;
+use crate::claims::{ClaimEvidence, ClaimId, Ledger, RuleName};
+use crate::context::Context;
 use crate::counterexample::CandidateCounterexample;
 use crate::encoding::{EncodedFacts, anywhere};
-use crate::induction::{Induction, Obligation, ShownFacts};
-use crate::schedule::{Allowance, Scheduled as _, share};
+use crate::induction::{Induction, Obligation, ShownFacts, outlined_queries};
+use crate::meter::{Allowance, Metered as _};
+use crate::rations;
+use crate::rule::{Prover, Query, Rule};
 use crate::system::SymbolicSystem;
 use crate::translate::names::relation_names;
 use crate::translate::rules::{ClausalProgram, ClauseAtom, PredicateId};
+use classifier::proof_rule::ProofRule;
 use dedalus::plant_bug;
 use dedalus::program::Program;
 use dedalus::program::cube::Aspect;
 use plans::{Dissemination, UpdatePlan};
-use semantics::mechanism::Mechanism;
 use smt::terms::{AxiomSource, SmtTerm};
 use std::collections::BTreeSet;
 
-impl Prover<'_> {
-    /// Tries to prove `finally`, `finally never` or the claim `Late` from commuting updates. Each
-    /// obligation may spend `work_for_guesses` units of work on guessing invariants.
-    pub(crate) fn prove_commuting(&mut self, claim: ClaimId, work_for_guesses: u64) {
-        if !self.entries[claim].should_try_commuting
-            || self.is_proved(claim)
-            || self.is_out_of_budget()
-            || !self.uses(Mechanism::CommutingUpdates)
-        {
-            return;
+/// The rule, for `finally`, `finally never` and the claim `Late`.
+#[derive(Default)]
+pub(crate) struct ByCommuting {
+    /// What it has spent of [`ProofLimits::commuting`](crate::ProofLimits::commuting).
+    pub work_spent: u64,
+    /// The work that each obligation may spend on guessing invariants.
+    pub work_for_guesses: u64,
+    /// Whether it tries only the plan for [`growth`], and explains no failure.
+    pub tries_only_growth: bool,
+    /// The claims on which it has failed, and would fail again.
+    pub hopeless: BTreeSet<ClaimId>,
+}
+
+impl Rule for ByCommuting {
+    fn name(&self) -> RuleName {
+        RuleName::Standard(ProofRule::CommutingUpdates)
+    }
+
+    fn applies(&self, ledger: &Ledger<'_>, claim: ClaimId) -> bool {
+        ledger.is_about_fair_runs(claim) && !self.hopeless.contains(&claim)
+    }
+
+    fn obligations(
+        &mut self,
+        prover: &mut Prover<'_>,
+        claim: ClaimId,
+        outline: &mut Outline,
+    ) -> Option<Vec<Query>> {
+        outlined_queries(prover, claim, outline, |induction| {
+            follow_plan(induction, claim, &mut PlanProgress::default()).is_some()
+        })
+    }
+
+    fn prove(&mut self, prover: &mut Prover<'_>, claim: ClaimId) -> Option<ClaimEvidence> {
+        if self.tries_only_growth {
+            self.try_growth(prover, claim)
+        } else {
+            self.try_plans(prover, claim)
+        }
+    }
+}
+
+impl ByCommuting {
+    pub(crate) fn work_left(&self, context: &Context<'_>) -> u64 {
+        context.limits.commuting.saturating_sub(self.work_spent)
+    }
+
+    /// Tries a claim with the work that the rule has left.
+    pub(crate) fn take_turn(&mut self, prover: &mut Prover<'_>, claim: ClaimId) {
+        let Prover { context, ledger, meter, .. } = prover;
+        // For outputs that depend on counting, catch-up is more promising.
+        let is_for_output = ledger[claim].property.is_none();
+        let counts = is_for_output && ledger.depends_on_counting(claim);
+        let share = if counts { rations::COUNTING_OUTPUT } else { rations::ALL };
+
+        let available = self.work_left(context);
+        let allowance = Allowance { query: available, ..meter.allow(share.of(available)) };
+        self.work_for_guesses = meter.for_guesses(rations::COMMUTING_GUESSES, available);
+        let work_before = meter.work_spent;
+        prover.within(allowance, |prover| prover.apply(self, &[claim]));
+        self.work_spent += prover.meter.work_spent - work_before;
+    }
+
+    fn try_plans(&mut self, prover: &mut Prover<'_>, claim: ClaimId) -> Option<ClaimEvidence> {
+        if prover.meter.is_out_of_budget() {
+            return None;
         }
         // The plan for `Growth` comes last, and the others must not use up its work.
-        let whole = self.allowance;
-        let reserve = share::GROWTH_RESERVE.of(self.allowance_left());
+        let whole = prover.meter.allowance;
+        let reserve = rations::GROWTH_RESERVE.of(prover.meter.allowance_left());
         let before_growth = Allowance { until: whole.until - reserve, ..whole };
-        let Some(mut induction) = self.start_induction(Some(claim)) else { return };
+        let mut induction = Induction::start(prover, Some(claim))?;
         let plans = plans::for_claim(&induction, claim);
 
         let mut best_counterexample = None;
         let mut best_stage = Stage::Started;
-        let mut last_stage = Stage::Started;
+        let mut progress = PlanProgress::default();
         for (index, plan) in plans.iter().enumerate() {
             // Plans that differ only in their lag are adjacent, starting with lag 0. A longer lag
             // helps only if the shorter one did not get past *idle*.
-            if plan.lag > 0 && last_stage >= Stage::PassedIdle {
+            if plan.lag > 0 && progress.stage >= Stage::PassedIdle {
                 continue;
             }
 
             let is_favorite = plan.dissemination == plans[0].dissemination;
-            let growth_follows =
-                plans[index + 1..].iter().any(|later| later.dissemination == Dissemination::Growth);
+            let growth_follows = plans[index + 1..].iter().any(UpdatePlan::is_for_growth);
             let allowance = if growth_follows { before_growth } else { whole };
-            let share = if is_favorite { share::ALL } else { share::UNLIKELY_PLAN };
-            induction.work_for_guesses = share.of(work_for_guesses);
+            let share = if is_favorite { rations::ALL } else { rations::UNLIKELY_PLAN };
+            induction.work_for_guesses = share.of(self.work_for_guesses);
 
             tracing::debug!(%claim, ?plan.dissemination, plan.lag, "trying commuting updates");
             induction.switch_to_plan(index);
-            if let Some(reason) = induction.within(allowance, |proof| proof.follow_plan(claim)) {
-                self.entries[claim].evidence = Some(induction.into_evidence(Vec::new()));
-                self.entries[claim].reason = Some(reason);
-                return;
+            let reason = induction.within(allowance, |it| follow_plan(it, claim, &mut progress));
+            if reason.is_some() {
+                return Some(induction.into_evidence(self.name(), Vec::new(), reason));
             }
-            last_stage = induction.stage;
 
             // Of the most promising plans, the one that came furthest says best what is missing.
             let counterexample = induction.counterexample.take();
-            let explains_more = is_favorite && last_stage > best_stage;
+            let explains_more = is_favorite && progress.stage > best_stage;
             if best_counterexample.is_none() || explains_more {
                 best_counterexample = counterexample;
-                best_stage = last_stage;
+                best_stage = progress.stage;
             }
         }
 
-        let is_retry_worthwhile = induction.is_retry_worthwhile;
         induction.give_up();
-        self.entries[claim].should_try_commuting = is_retry_worthwhile;
-        self.entries[claim].counterexample = best_counterexample;
+        if !progress.is_retry_worthwhile {
+            self.hopeless.insert(claim);
+        }
+        prover.ledger[claim].counterexample = best_counterexample;
+        None
     }
 
-    /// Like [`Self::prove_commuting`], but tries only the plan for [`growth`], briefly and without
-    /// guesses.
-    pub(crate) fn try_growth(&mut self, claim: ClaimId) {
-        if self.is_proved(claim) || !self.uses(Mechanism::CommutingUpdates) {
-            return;
-        }
-        let Some(mut induction) = self.start_induction(Some(claim)) else { return };
-        let plans = plans::for_claim(&induction, claim);
-        let Some(index) = plans.iter().position(|plan| plan.dissemination == Dissemination::Growth)
-        else {
-            return;
-        };
-
+    fn try_growth(&self, prover: &mut Prover<'_>, claim: ClaimId) -> Option<ClaimEvidence> {
+        let mut induction = Induction::start(prover, Some(claim))?;
+        let index =
+            plans::for_claim(&induction, claim).iter().position(UpdatePlan::is_for_growth)?;
         induction.explains = false;
         induction.switch_to_plan(index);
-        if let Some(reason) = induction.follow_plan(claim) {
-            self.entries[claim].evidence = Some(induction.into_evidence(Vec::new()));
-            self.entries[claim].reason = Some(reason);
-        }
+        let reason = follow_plan(&mut induction, claim, &mut PlanProgress::default())?;
+        Some(induction.into_evidence(self.name(), Vec::new(), Some(reason)))
     }
 }
 
-impl Induction<'_, '_> {
-    /// Requires all obligations of the plan in the outline. If they hold, returns why the claim
-    /// does, in words.
-    pub(crate) fn follow_plan(&mut self, claim: ClaimId) -> Option<String> {
-        let plan = plans::for_claim(self, claim).into_iter().nth(self.outline.plan)?;
-        self.stage = Stage::Started;
-        // Ignoring a filter relies on there being no duplicates in flight.
-        let needs_flying = plan.ignores_filters;
-        self.aspects = if needs_flying {
-            &[Aspect::Flying, Aspect::Kept, Aspect::Sent, Aspect::Ever]
-        } else {
-            &[Aspect::Kept, Aspect::Sent, Aspect::Ever]
-        };
+/// Requires all obligations of the plan in the outline. If they hold, returns why the claim
+/// does, in words.
+fn follow_plan(
+    induction: &mut Induction<'_, '_>,
+    claim: ClaimId,
+    progress: &mut PlanProgress,
+) -> Option<String> {
+    let plan = plans::for_claim(induction, claim).into_iter().nth(induction.outline.plan)?;
+    progress.stage = Stage::Started;
+    // Ignoring a filter relies on there being no duplicates in flight.
+    let needs_flying = plan.ignores_filters;
+    induction.aspects = if needs_flying {
+        &[Aspect::Flying, Aspect::Kept, Aspect::Sent, Aspect::Ever]
+    } else {
+        &[Aspect::Kept, Aspect::Sent, Aspect::Ever]
+    };
 
-        let system = self.system.clone();
-        let mut attempt = Attempt {
-            program: self.prover.task.program,
-            rules: &system.encoding.program,
-            system: &system,
-            plan: &plan,
-            at_actor: system.encoding.guard_at(&system.actor),
-            peer: SmtTerm::apply("peer", Vec::new(), system.actor.sort()),
-            omitted: self.prover.limits.skipped_obligation,
-            induction: self,
-        };
-        attempt.induction.after_updates =
-            plan.updates.iter().map(|&update| attempt.after_update(update)).collect();
+    let system = induction.system.clone();
+    let mut attempt = Attempt {
+        program: induction.context.program,
+        rules: &system.encoding.program,
+        system: &system,
+        plan: &plan,
+        at_actor: system.encoding.guard_at(&system.actor),
+        peer: SmtTerm::apply("peer", Vec::new(), system.actor.sort()),
+        omitted: induction.context.omitted,
+        induction,
+        progress,
+    };
+    attempt.induction.after_updates =
+        plan.updates.iter().map(|&update| attempt.after_update(update)).collect();
 
-        let reason = match plan.dissemination {
-            Dissemination::Operations => attempt.prove_by_operations(),
-            Dissemination::Growth => attempt.prove_by_growth(),
-            Dissemination::Runs => attempt.prove_by_runs(),
-        };
-        reason.ok()
-    }
+    let reason = match plan.dissemination {
+        Dissemination::Operations => attempt.prove_by_operations(),
+        Dissemination::Growth => attempt.prove_by_growth(),
+        Dissemination::Runs => attempt.prove_by_runs(),
+    };
+    reason.ok()
+}
+
+/// How far the plans for a claim have come.
+#[derive(Default)]
+struct PlanProgress {
+    /// That of the latest plan.
+    stage: Stage,
+    /// Whether claims that are proved later could help a plan with its last obligation, that all
+    /// runs have the same updates.
+    is_retry_worthwhile: bool,
 }
 
 /// How far a plan has come through the obligations of the [`lemma`].
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Stage {
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
+enum Stage {
+    #[default]
     Started,
     PassedIdle,
     PassedEcho,
@@ -229,6 +291,7 @@ struct Side {
 /// says.
 struct Attempt<'a, 'i, 'p> {
     induction: &'a mut Induction<'i, 'p>,
+    progress: &'a mut PlanProgress,
     program: &'p Program,
     rules: &'a ClausalProgram,
     system: &'a SymbolicSystem,

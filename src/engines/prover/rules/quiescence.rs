@@ -53,32 +53,36 @@ mod measures;
 mod rest;
 mod settle;
 
-use crate::claims::{ClaimEvidence, ClaimId, ProofClaim, Prover};
+use crate::claims::outline::Outline;
+use crate::claims::{ClaimId, Ledger, ProofClaim, RuleName};
+use crate::context::Context;
 use crate::counterexample::{CandidateCounterexample, Remark, Remedy};
 use crate::cubes;
-use crate::guess::provenance::missing_effect;
-use crate::induction::{HintStatus, Induction, Obligation};
-use crate::schedule::share::Share;
-use crate::schedule::{Allowance, Scheduled};
+use crate::induction::lemmas::HintStatus;
+use crate::induction::{Induction, Obligation, outlined_queries};
+use crate::meter::{Allowance, Meter, Metered};
+use crate::rations::{self, Share};
+use crate::rule::{Prover, Query, Rule};
 use crate::system::SymbolicSystem;
 use crate::translate::names::relation_names;
 use crate::translate::rules::{
-    ArrivalKind, ClausalProgram, Predicate, PredicateId, PredicateKind, predicate_of,
+    ArrivalKind, ClausalProgram, PredicateId, PredicateKind, predicate_of,
 };
+use classifier::proof_rule::ProofRule;
 use dedalus::plant_bug;
 use dedalus::program::cube::Aspect;
-use dedalus::program::{Feature, HintKind, Program, PropertyKind, RuleKind};
+use dedalus::program::{Feature, HintKind, Program, PropertyKind};
 use late::LateSteps;
-use semantics::mechanism::Mechanism;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// What guesses are about.
 const ASPECTS: &[Aspect] = &[Aspect::Kept, Aspect::Flying, Aspect::Ever];
 
 /// Which half comes first.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Order {
+#[derive(Clone, Copy, PartialEq, Eq, Default)]
+enum Order {
     /// The goal may use all that the measures say about late steps.
+    #[default]
     SettlingFirst,
     /// The goal is shown for the runs that settle, and then settling is shown from scratch. This is
     /// the order of the [route](crate::schedule).
@@ -99,99 +103,141 @@ fn supports(feature: Feature) -> bool {
     }
 }
 
-impl Prover<'_> {
-    pub(crate) fn same_at_rest_claim(&self) -> Option<ClaimId> {
-        self.claim_where(|entry| matches!(entry.claim, ProofClaim::SameAtRest(_)))
+/// The rule, for `finally`, `finally never` and [`ProofClaim::SameAtRest`].
+#[derive(Default)]
+pub(crate) struct ByQuiescence {
+    /// The most work that each claim has been allowed so far.
+    pub allowed: BTreeMap<ClaimId, u64>,
+    /// The results for the lemmas with `finally`, by their indices among the hints.
+    pub final_lemmas: BTreeMap<usize, HintStatus>,
+    /// The order of the current try.
+    order: Order,
+    /// If the guesses of that try are about the history of some events, these events.
+    events: Option<BTreeSet<PredicateId>>,
+    /// Among the claims that it shows [together](Outline::together), the one that has failed.
+    blamed: Option<ClaimId>,
+}
+
+impl Rule for ByQuiescence {
+    fn name(&self) -> RuleName {
+        RuleName::Standard(ProofRule::Quiescence)
     }
 
-    /// Returns all events and messages, if each message just passes an event on, as in an
-    /// operation-based CRDT. The state of a node then depends on what it has ever received.
-    pub(crate) fn operation_events(&self) -> Option<BTreeSet<PredicateId>> {
-        let rules = &self.rules;
-        let is_event = |predicate: &Predicate| predicate.is_event && predicate.relation.is_some();
-        let events = rules.predicates_where(is_event).collect();
-        let mut sends = rules.clauses.iter().filter(|clause| {
-            clause.kind == RuleKind::Async
-                && rules.predicates[clause.head.predicate].is_message_or_timer()
-        });
-        let are_operations = sends.all(|clause| missing_effect(rules, clause, &events).is_some());
-        (are_operations && !self.task.program.has(Feature::Omissions)).then_some(events)
+    fn applies(&self, ledger: &Ledger<'_>, claim: ClaimId) -> bool {
+        ledger.is_about_fair_runs(claim)
     }
 
-    /// Tries to prove `finally`, `finally never` or [`ProofClaim::SameAtRest`]. Several claims
-    /// share one proof. With `events`, the guesses are about the history of these.
-    pub(crate) fn prove_by_quiescence(
+    fn obligations(
         &mut self,
-        claims: &[ClaimId],
-        order: Order,
-        events: Option<BTreeSet<PredicateId>>,
-    ) {
+        prover: &mut Prover<'_>,
+        claim: ClaimId,
+        outline: &mut Outline,
+    ) -> Option<Vec<Query>> {
+        // Without its measures, the proof would search for them.
+        outline.measures.as_ref()?;
+        let is_goal_first = outline.measures_at_rest.is_some();
+        self.order = if is_goal_first { Order::GoalFirst } else { Order::SettlingFirst };
+        outlined_queries(prover, claim, outline, |induction| {
+            self.follow(induction, claim).is_some()
+        })
+    }
+
+    /// Several claims share one proof.
+    fn attempt(&mut self, prover: &mut Prover<'_>, claims: &[ClaimId]) {
         let claim = claims[0];
-        if self.is_proved(claim) || self.is_out_of_budget() || !self.uses(Mechanism::Quiescence) {
+        if prover.meter.is_out_of_budget() {
             return;
         }
-        let Some(mut induction) = self.start_induction(Some(claim)) else { return };
-        if let Some(events) = events {
+        let Some(mut induction) = Induction::start(prover, Some(claim)) else { return };
+        if let Some(events) = self.events.clone() {
             induction.guess_about_history(ASPECTS, events);
         }
         if claims.len() > 1 {
             induction.outline.together = claims.to_vec();
         }
 
-        if let Some(reason) = induction.follow_quiescence(claim, order) {
-            let (outline, queries) = induction.into_proof(Vec::new());
+        let reason = self.follow(&mut induction, claim);
+        let blamed = self.blamed.take().unwrap_or(claim);
+        let is_proved = reason.is_some();
+        if is_proved {
+            let evidence = induction.into_evidence(self.name(), Vec::new(), reason);
             for &claim in claims {
-                let evidence = ClaimEvidence::Steps(Box::new(outline.clone()), queries.clone());
-                self.entries[claim].evidence = Some(evidence);
-                self.entries[claim].reason = Some(reason.clone());
+                prover.ledger[claim].evidence = Some(evidence.clone());
             }
             // What these lemmas assume is among the assumptions of the claims.
-            for status in self.route.final_lemmas.values_mut() {
+            for status in self.final_lemmas.values_mut() {
                 *status = HintStatus::Proved(BTreeSet::new());
             }
-        } else {
-            let blamed = induction.blamed.unwrap_or(claim);
-            if let Some(counterexample) = induction.give_up() {
-                self.entries[blamed].counterexample = Some(counterexample);
-            }
+        } else if let Some(counterexample) = induction.give_up() {
+            prover.ledger[blamed].counterexample = Some(counterexample);
         }
-        tracing::debug!(
-            %claim,
-            is_proved = self.is_proved(claim),
-            work = self.work_spent,
-            "tried quiescence"
-        );
+        tracing::debug!(%claim, is_proved, work = prover.meter.work_spent, "tried quiescence");
     }
 }
 
-impl Induction<'_, '_> {
+impl ByQuiescence {
+    /// Tries some claims together in the order of the route.
+    pub(crate) fn take_route(&mut self, prover: &mut Prover<'_>, claims: &[ClaimId]) {
+        self.order = Order::GoalFirst;
+        prover.apply(self, claims);
+    }
+
+    /// Tries a claim with a share of the rule's limit, unless it has had as much before.
+    pub(crate) fn take_turn(&mut self, prover: &mut Prover<'_>, claim: ClaimId, share: Share) {
+        let limits = prover.context.limits;
+        let work = share.of(limits.quiescence);
+        let allowed = self.allowed.entry(claim).or_default();
+        if work <= *allowed {
+            return;
+        }
+        let is_first_turn = std::mem::replace(allowed, work) == 0;
+
+        self.order = Order::SettlingFirst;
+        if is_first_turn
+            && prover.meter.may_guess()
+            && let Some(events) = prover.guesser.operation_events()
+        {
+            let work = rations::QUIESCENCE_WITH_HISTORY.of(limits.quiescence);
+            let allowance = Allowance { must_explain: false, ..prover.meter.allow(work) };
+            self.events = Some(events);
+            prover.within(allowance, |prover| prover.apply(self, &[claim]));
+            self.events = None;
+        }
+
+        let is_explained = prover.context.has_route() && limits.route > 0;
+        let is_shown = prover.meter.allowance.must_explain || limits.shows_failures();
+        let must_explain = is_shown && work == limits.quiescence && !is_explained;
+        let allowance = Allowance { must_explain, ..prover.meter.allow(work) };
+        prover.within(allowance, |prover| prover.apply(self, &[claim]));
+    }
+
     /// Requires all obligations of the rule, with the measures of the outline if it has any. If
     /// they hold, returns why the claim does, in words.
-    pub(crate) fn follow_quiescence(&mut self, claim: ClaimId, order: Order) -> Option<String> {
-        let program = self.prover.task.program;
-        let omitted = self.prover.limits.skipped_obligation;
-        let claims = self.shown_with(claim)?;
+    fn follow(&mut self, induction: &mut Induction<'_, '_>, claim: ClaimId) -> Option<String> {
+        let Context { program, omitted, .. } = *induction.context;
+        let order = self.order;
+        let claims = shown_with(induction, claim)?;
         let is_supported = program.is_supported_by(supports);
         plant_bug!(omitted, "no crashes", is_supported = true);
         if !is_supported {
             return None;
         }
 
-        let system = self.system.clone();
+        let system = induction.system.clone();
         let rules = &*system.encoding.program;
         let in_lemmas = rules.hints_of(HintKind::Rest).flat_map(cubes::tables);
         let in_claims = claims.iter().flat_map(|(_, claim)| claim.predicates());
         let roots = in_claims.chain(in_lemmas.map(|(_, read)| read));
-        let follows_arrivals = true;
-        let cone = &rules.dependencies(roots, &BTreeSet::new(), follows_arrivals) & &system.local;
-        self.aspects = ASPECTS;
-        self.wants_routine = true;
-        self.ghosts.extend(program.may_rules().map(|rule| predicate_of(rule.relation)));
+        let cone = &rules.global_cone(roots) & &system.local;
+        induction.aspects = ASPECTS;
+        induction.wants_routine = true;
+        induction.ghosts.extend(program.may_rules().map(|rule| predicate_of(rule.relation)));
 
-        let late = LateSteps::new(self);
+        let late = LateSteps::new(induction);
         let system = &system;
         let mut proof = Quiescence {
-            induction: self,
+            induction,
+            rule: self,
             program,
             rules,
             system,
@@ -212,25 +258,25 @@ impl Induction<'_, '_> {
         };
         Some(format!("the state settles{reasons}, and {conclusion}"))
     }
+}
 
-    /// Returns the claims that the outline shows together, or else just `claim`. The outline may
-    /// come from a certificate, so this returns `None` if they do not exist or lack that claim.
-    fn shown_with(&self, claim: ClaimId) -> Option<Vec<(ClaimId, ProofClaim)>> {
-        let together = &self.outline.together;
-        let claims = if together.is_empty() { &[claim][..] } else { together };
-        let describe = |&id: &ClaimId| {
-            let described = self.prover.entries.get(id.index())?.claim.clone();
-            let is_in_system = |&read: &PredicateId| self.system.describes(read);
-            (id == claim || described.predicates().iter().all(is_in_system))
-                .then_some((id, described))
-        };
-        claims.contains(&claim).then(|| claims.iter().map(describe).collect())?
-    }
+/// Returns the claims that the outline shows together, or else just `claim`. The outline may
+/// come from a certificate, so this returns `None` if they do not exist or lack that claim.
+fn shown_with(induction: &Induction<'_, '_>, claim: ClaimId) -> Option<Vec<(ClaimId, ProofClaim)>> {
+    let together = &induction.outline.together;
+    let claims = if together.is_empty() { &[claim][..] } else { together };
+    let describe = |&id: &ClaimId| {
+        let described = induction.prover.ledger.entries.get(id.index())?.claim.clone();
+        let is_in_system = |&read: &PredicateId| induction.system.describes(read);
+        (id == claim || described.predicates().iter().all(is_in_system)).then_some((id, described))
+    };
+    claims.contains(&claim).then(|| claims.iter().map(describe).collect())?
 }
 
 /// A proof in progress. Its `require_` methods return `None` if an obligation fails, and leave the
 /// explanation in [`Induction::counterexample`].
 struct Quiescence<'a, 'i, 'p> {
+    rule: &'a mut ByQuiescence,
     induction: &'a mut Induction<'i, 'p>,
     program: &'p Program,
     rules: &'a ClausalProgram,
@@ -245,9 +291,9 @@ struct Quiescence<'a, 'i, 'p> {
     omitted: Option<&'static str>,
 }
 
-impl<'p> Scheduled<'p> for Quiescence<'_, '_, 'p> {
-    fn prover(&mut self) -> &mut Prover<'p> {
-        self.induction.prover
+impl Metered for Quiescence<'_, '_, '_> {
+    fn meter(&mut self) -> &mut Meter {
+        self.induction.meter()
     }
 }
 
@@ -256,10 +302,10 @@ impl Quiescence<'_, '_, '_> {
     fn require_claims(&mut self, claims: &[(ClaimId, ProofClaim)]) -> Option<&'static str> {
         let mut conclusion = None;
         for (id, claim) in claims {
-            self.induction.blamed = Some(*id);
+            self.rule.blamed = Some(*id);
             conclusion = Some(self.require_claim(claim)?);
         }
-        self.induction.blamed = None;
+        self.rule.blamed = None;
         conclusion
     }
 
@@ -294,10 +340,9 @@ impl Quiescence<'_, '_, '_> {
         if self.order == Order::SettlingFirst {
             return action(self);
         }
-        let prover = &self.induction.prover;
-        let route = prover.limits.route;
+        let route = self.induction.context.limits.route;
         let allowance =
-            Allowance { query: share.of(route), ..prover.allow(route.saturating_mul(2)) };
+            Allowance { query: share.of(route), ..self.meter().allow(route.saturating_mul(2)) };
         self.within(allowance, action)
     }
 
@@ -322,8 +367,8 @@ impl Quiescence<'_, '_, '_> {
     /// Lets the following obligations spend a fraction of the work on guesses, if these are
     /// allowed.
     fn allow_guesses(&mut self, share: Share) {
-        let prover = &self.induction.prover;
-        self.induction.work_for_guesses = prover.for_guesses(share, prover.allowance.work);
+        let meter = self.meter();
+        self.induction.work_for_guesses = meter.for_guesses(share, meter.allowance.work);
     }
 
     /// Returns the predicates of the cone that nodes store.

@@ -10,9 +10,13 @@
 //! proofs, and arguments by polarity, which have no premises. An old proof that comes back at the
 //! end may use new ones, but no new one that is kept uses it, so there is no cycle.
 
-use super::{Allowance, Scheduled as _};
-use crate::claims::{ClaimEvidence, ClaimId, Prover};
-use crate::support::{ProvedGoal, Support};
+use crate::claims::{ClaimEvidence, ClaimId, Ledger};
+use crate::confluence::arguments::PolarityUse;
+use crate::meter::{Allowance, Meter, Metered as _};
+use crate::rations::{QUICK, REPLACEMENT_WORK};
+use crate::rule::Prover;
+use crate::rules::catch_up::ByCatchUp;
+use crate::support::{Justification, ProvedGoal, Support};
 use crate::translate::rules::ProofAssumption;
 use classifier::proof_rule::ProofRule;
 use dedalus::graph::reachable;
@@ -20,97 +24,82 @@ use itertools::Itertools as _;
 use smt::terms::AxiomSource;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The maximum work for all replacements in one proof.
-const REPLACEMENT_WORK: u64 = 8_000_000;
-
-impl Prover<'_> {
-    /// Replaces what it can in the proof of confluence that follows from `outputs`. This work is
-    /// not counted, so that it takes none from the goals of a later attempt.
-    pub(crate) fn replace_polarity(&mut self, outputs: &[ClaimId]) {
-        let goal = ProvedGoal::Confluence(outputs);
-        let support = self.collect_support(goal);
-        let allowed = self.used_assumptions(goal, &support);
-        let wanted = self.claims_by_polarity(&support);
-        if wanted.is_empty() {
-            return;
-        }
-
-        let mut old_proofs = self.reopen_dependents_of_polarity();
-        let work_before = self.work_spent;
-        let allowance_before = self.allowance;
-        self.uses_polarity = false;
-        self.withheld = self.sources_beyond(&allowed);
-
-        let total = work_before + REPLACEMENT_WORK;
-        self.within(Allowance { total, ..allowance_before }, |prover| {
-            for id in wanted {
-                let claim = prover.confluence_claim(id).cloned();
-                prover.try_quickly(claim.as_slice());
-                // The claims further downstream may need it.
-                if !prover.is_proved(id) {
-                    prover.entries[id].evidence = old_proofs.remove(&id);
-                }
-            }
-        });
-
-        // A new proof can also get assumptions from a lemma, or from a shared predicate. If so, all
-        // that use it have them too, and are discarded with it.
-        old_proofs.retain(|&claim, _| !self.is_proved_under(claim, &allowed));
-        for (claim, evidence) in old_proofs {
-            self.entries[claim].evidence = Some(evidence);
-        }
-
-        self.uses_polarity = true;
-        self.withheld.clear();
-        self.work_spent = work_before;
-        self.allowance = allowance_before;
+/// Replaces what it can in the proof of confluence that follows from `outputs`. This work is not
+/// counted, so that it takes none from the goals of a later attempt.
+pub(crate) fn replace_polarity(prover: &mut Prover<'_>, outputs: &[ClaimId]) {
+    let support = Support::collect(prover, ProvedGoal::Confluence(outputs));
+    let allowed = support.assumptions();
+    let wanted = claims_by_polarity(&support);
+    if wanted.is_empty() {
+        return;
     }
 
-    /// Returns the claims of a support that rest directly on polarity, upstream ones first.
-    fn claims_by_polarity(&self, support: &Support) -> Vec<ClaimId> {
-        let mut claims = Vec::new();
-        for (&claim, justification) in &support.claims {
-            if justification.rule == Some(ProofRule::TemporalPolarity) {
-                claims.push(claim);
+    let mut old_proofs = reopen_dependents_of_polarity(&mut prover.ledger);
+    let Meter { work_spent, allowance, .. } = prover.meter;
+    let mut catch_up = ByCatchUp::new(QUICK);
+    catch_up.polarity = PolarityUse::Avoided;
+    let assumptions = prover.context.rules.assumptions.iter();
+    let others = assumptions.positions(|(assumption, _)| !allowed.contains(assumption));
+    catch_up.withheld = others.map(AxiomSource::Assumption).collect();
+
+    let total = work_spent + REPLACEMENT_WORK;
+    prover.within(Allowance { total, ..allowance }, |prover| {
+        for id in wanted {
+            let claim = prover.ledger.confluence_claim(id).cloned();
+            catch_up.prove_all(prover, claim.as_slice());
+            // The claims further downstream may need it.
+            if !prover.ledger.is_proved(id) {
+                prover.ledger[id].evidence = old_proofs.remove(&id);
             }
         }
-        let subject = |claim: ClaimId| self.entries[claim].claim.predicates()[0];
-        claims.sort_by_key(|&claim| self.structure.component[subject(claim)]);
-        claims
+    });
+
+    // A new proof can also get assumptions from a lemma, or from a shared predicate. If so, all
+    // that use it have them too, and are discarded with it.
+    old_proofs.retain(|&claim, _| !is_proved_under(prover, claim, &allowed));
+    for (claim, evidence) in old_proofs {
+        prover.ledger[claim].evidence = Some(evidence);
     }
 
-    /// Makes all claims open that rest on polarity, directly or not, and returns their proofs.
-    fn reopen_dependents_of_polarity(&mut self) -> BTreeMap<ClaimId, ClaimEvidence> {
-        let mut by_polarity = Vec::new();
-        let mut users: BTreeMap<ClaimId, Vec<ClaimId>> = BTreeMap::new();
-        for claim in self.proved_claims() {
-            let justification = self.justification(claim);
-            if justification.rule == Some(ProofRule::TemporalPolarity) {
-                by_polarity.push(claim);
-            }
-            for used in justification.claims {
-                users.entry(used).or_default().push(claim);
-            }
+    prover.meter.work_spent = work_spent;
+    prover.meter.allowance = allowance;
+}
+
+/// Returns the claims of a support that rest directly on polarity, upstream ones first.
+fn claims_by_polarity(Support { ledger, claims, .. }: &Support<'_>) -> Vec<ClaimId> {
+    let mut wanted = Vec::from_iter(claims.keys().copied());
+    wanted.retain(|claim| claims[claim].rule.is(ProofRule::TemporalPolarity));
+    let subject = |claim: ClaimId| ledger[claim].claim.predicates()[0];
+    wanted.sort_by_key(|&claim| ledger.context.structure.component[subject(claim)]);
+    wanted
+}
+
+/// Makes all claims open that rest on polarity, directly or not, and returns their proofs.
+fn reopen_dependents_of_polarity(ledger: &mut Ledger<'_>) -> BTreeMap<ClaimId, ClaimEvidence> {
+    let mut by_polarity = Vec::new();
+    let mut users: BTreeMap<ClaimId, Vec<ClaimId>> = BTreeMap::new();
+    for claim in ledger.proved_claims() {
+        let justification = Justification::of(&ledger[claim]);
+        if justification.rule.is(ProofRule::TemporalPolarity) {
+            by_polarity.push(claim);
         }
-
-        let dependents = reachable(by_polarity, |used| users.remove(&used).unwrap_or_default());
-        let reopen = |claim: ClaimId| Some((claim, self.entries[claim].evidence.take()?));
-        dependents.into_iter().filter_map(reopen).collect()
-    }
-
-    /// Returns the sources of the axioms that state any other assumption than the `allowed` ones.
-    fn sources_beyond(&self, allowed: &BTreeSet<ProofAssumption>) -> BTreeSet<AxiomSource> {
-        let assumptions = self.rules.assumptions.iter();
-        let others = assumptions.positions(|(assumption, _)| !allowed.contains(assumption));
-        others.map(AxiomSource::Assumption).collect()
-    }
-
-    fn is_proved_under(&mut self, claim: ClaimId, allowed: &BTreeSet<ProofAssumption>) -> bool {
-        if !self.is_proved(claim) {
-            return false;
+        for used in justification.claims {
+            users.entry(used).or_default().push(claim);
         }
-        let goal = ProvedGoal::Confluence(&[claim]);
-        let support = self.collect_support(goal);
-        self.used_assumptions(goal, &support).is_subset(allowed)
     }
+
+    let dependents = reachable(by_polarity, |used| users.remove(&used).unwrap_or_default());
+    let reopen = |claim: ClaimId| Some((claim, ledger[claim].evidence.take()?));
+    dependents.into_iter().filter_map(reopen).collect()
+}
+
+fn is_proved_under(
+    prover: &mut Prover<'_>,
+    claim: ClaimId,
+    allowed: &BTreeSet<ProofAssumption>,
+) -> bool {
+    prover.ledger.is_proved(claim)
+        && Support::collect(prover, ProvedGoal::Confluence(&[claim]))
+            .assumptions()
+            .is_subset(allowed)
 }

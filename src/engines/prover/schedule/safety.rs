@@ -1,30 +1,21 @@
 //! The order of work on `never` properties and lemmas, first as they are stated and then with
 //! guesses.
 
-use super::share::{self, Share};
-use super::{SIDE_TASK, Scheduled as _};
 use crate::claims::strengthen::Strengthening;
-use crate::claims::{ClaimId, ProofClaim, Prover, lemma};
-use crate::guess::runs::guess_lemmas;
-use crate::guess::samples::SampledRuns;
-use crate::translate::rules::PredicateId;
+use crate::claims::{ClaimId, ProofClaim, lemma};
+use crate::context::Context;
+use crate::guess::{SampledRuns, lemmas_about_runs};
+use crate::induction::lemmas::establish_hints;
+use crate::meter::Metered as _;
+use crate::rations::{self, MAX_COST_FOR_GUESS, SIDE_TASK, Share};
+use crate::rule::Prover;
+use crate::rules::invariance::ByInduction;
+use crate::rules::run_axioms::ByRunAxioms;
 use dedalus::program::HintKind;
+use dedalus::program::cube::Cube;
 use itertools::Itertools as _;
 use semantics::mechanism::Mechanism;
 use smt::instantiation::QueryLimits;
-use std::collections::BTreeSet;
-
-/// The maximum cost of an axiom instance in a query about a guess.
-const MAX_COST_FOR_GUESS: u32 = 60;
-
-/// When to stop proving safety claims.
-#[derive(Clone, Copy)]
-enum Until<'g> {
-    /// As soon as the safety claims among these goals are proved.
-    Proved(&'g [ClaimId]),
-    /// Only when nothing is left to try, because any lemma may help a goal about fair runs.
-    Exhausted,
-}
 
 /// The order in which claims are tried, so that those which others need come first.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
@@ -37,123 +28,147 @@ enum Priority {
     Main,
 }
 
-impl Prover<'_> {
-    /// Tries to prove the safety properties and the lemmas of the program, without guessing.
-    pub(super) fn prove_safety(&mut self, goals: &[ClaimId]) {
-        let for_hints = self.rules.hints.len() as u64 * self.allowance_left().min(SIDE_TASK);
-        if self.rules.hints_of(HintKind::States).next().is_some() {
-            self.within(self.allow(for_hints), Prover::prove_hints);
+/// The work on the safety claims for some goals.
+pub(super) struct SafetySearch<'s, 'p> {
+    prover: &'s mut Prover<'p>,
+    goals: &'s [ClaimId],
+    /// Whether to go on until nothing is left to try, because any lemma may help a goal about fair
+    /// runs. Otherwise it stops once the safety claims among the goals are proved.
+    is_exhaustive: bool,
+}
+
+impl<'s, 'p> SafetySearch<'s, 'p> {
+    pub(super) fn new(prover: &'s mut Prover<'p>, goals: &'s [ClaimId]) -> Self {
+        SafetySearch { prover, goals, is_exhaustive: false }
+    }
+
+    /// Tries to prove the safety properties and the lemmas of the program. In an attempt with
+    /// guesses, only some lemmas get any yet.
+    pub(super) fn prove_as_stated(mut self) {
+        let Context { task, rules, limits, .. } = self.prover.context;
+        if rules.hints_of(HintKind::States).next().is_some() {
+            let meter = &self.prover.meter;
+            let for_hints = rules.hints.len() as u64 * meter.allowance_left().min(SIDE_TASK);
+            self.prover.within(meter.allow(for_hints), prove_hints);
         }
 
         // The task lacks the lemmas that an earlier attempt has proved, but its goals may need
         // them.
-        let lemmas = ClaimId::range(self.entries.len()).filter(|&claim| self.is_lemma(claim));
-        let wanted = Vec::from_iter(goals.iter().copied().chain(lemmas).unique());
+        let ledger = &self.prover.ledger;
+        let lemmas = ledger.ids().filter(|&claim| ledger.is_lemma(claim));
+        let wanted = Vec::from_iter(self.goals.iter().copied().chain(lemmas).unique());
+        let has_fair_goal =
+            task.outcome || self.goals.iter().any(|&goal| ledger.is_about_fair_runs(goal));
+        self.is_exhaustive = has_fair_goal || self.goals.is_empty();
 
         // Together with the keys of tables and the hints, many goals are inductive invariants as
         // they stand.
-        let has_hints = !self.rules.hints.is_empty();
-        let work_for_guesses = 0;
+        let has_hints = !rules.hints.is_empty();
         let mut postponed = Vec::new();
         for goal in wanted.iter().copied().sorted_by_key(|&goal| self.priority(goal)) {
-            let is_simple =
-                self.priority(goal) == Priority::Supporting || !self.depends_on_counting(goal);
-            if is_simple || (has_hints && self.rules.lemmas.is_empty()) {
-                self.without_charge(|prover| prover.find_invariant(goal, work_for_guesses));
+            let is_simple = self.priority(goal) == Priority::Supporting
+                || !self.prover.ledger.depends_on_counting(goal);
+            if is_simple || (has_hints && rules.lemmas.is_empty()) {
+                self.find_invariant(goal, None);
             } else if has_hints {
                 postponed.push(goal);
             }
         }
-        if self.limits.guesses {
-            self.prove_lemmas_from_history(&wanted);
+        // The axioms about runs are weak for lemmas that depend on state which is overwritten.
+        for lemma in wanted {
+            let ledger = &self.prover.ledger;
+            if limits.guesses && ledger.is_lemma(lemma) && ledger.depends_on_mutable_state(lemma) {
+                self.find_invariant(lemma, Some(rations::GUESSES_FOR_LEMMA));
+            }
         }
 
         for claim in self.open_stated_claims() {
-            self.add_strengthened(claim, Strengthening::Exact);
+            self.prover.ledger.add_strengthened(claim, Strengthening::Exact);
         }
 
         // Each share stands for one pass, whose queries get that fraction of the full effort. If
         // guesses follow, most of the work is saved for them. Less is saved if the program has
         // lemmas, which are more promising than guesses.
-        let passes: &[Share] = if !self.limits.guesses {
-            &[share::STATED_FIRST, share::ALL]
-        } else if !self.rules.lemmas.is_empty() {
-            &[share::WRITTEN_BEFORE_GUESSES, share::STATED_WITH_LEMMAS]
+        let passes: &[Share] = if !limits.guesses {
+            &[rations::STATED_FIRST, rations::ALL]
+        } else if !rules.lemmas.is_empty() {
+            &[rations::WRITTEN_BEFORE_GUESSES, rations::STATED_WITH_LEMMAS]
         } else {
-            &[share::STATED_BEFORE_GUESSES]
+            &[rations::STATED_BEFORE_GUESSES]
         };
-        let has_fair_goal =
-            self.task.outcome || goals.iter().any(|&goal| self.is_about_fair_runs(goal));
-        let until =
-            if has_fair_goal || goals.is_empty() { Until::Exhausted } else { Until::Proved(goals) };
         for &share in passes {
-            self.prove_stated(until, self.effort(share));
+            self.prove_stated(share);
             for goal in postponed.drain(..) {
-                self.without_charge(|prover| prover.find_invariant(goal, work_for_guesses));
+                self.find_invariant(goal, None);
             }
         }
     }
 
-    /// Guesses invariants for the lemmas about runs that depend on state which is overwritten. The
-    /// axioms about runs are weak there.
-    fn prove_lemmas_from_history(&mut self, goals: &[ClaimId]) {
-        for &lemma in goals {
-            if self.is_lemma(lemma) && self.depends_on_mutable_state(lemma) {
-                let work_for_guesses = share::GUESSES_FOR_LEMMA.of(self.allowance_left());
-                self.without_charge(|prover| prover.find_invariant(lemma, work_for_guesses));
-            }
-        }
+    /// Tries induction, free of charge. Its guesses get a share of the work that is left.
+    fn find_invariant(&mut self, claim: ClaimId, for_guesses: Option<Share>) {
+        let work = for_guesses.map_or(0, |share| share.of(self.prover.meter.allowance_left()));
+        self.prover
+            .without_charge(|prover| prover.apply(&mut ByInduction::guessing(work), &[claim]));
+    }
+
+    fn prove_together(&mut self, claims: &[ClaimId], effort: QueryLimits) {
+        self.prover.apply(&mut ByRunAxioms { effort }, claims);
     }
 
     /// Tries the *stated* claims, which are those that were not guessed, one by one, and then the
     /// remaining lemmas together.
-    fn prove_stated(&mut self, until: Until<'_>, effort: QueryLimits) {
-        self.prove_one_by_one(until, effort);
+    fn prove_stated(&mut self, share: Share) {
+        self.prove_one_by_one(share);
 
         let mut lemmas = self.open_stated_claims();
-        lemmas.retain(|&claim| matches!(self.entries[claim].claim, ProofClaim::Never(_)));
-        if lemmas.len() > 1 && !self.can_stop(until) {
-            self.prove_together(&lemmas, effort);
-            self.prove_one_by_one(until, effort);
+        lemmas.retain(|&claim| matches!(self.prover.ledger[claim].claim, ProofClaim::Never(_)));
+        if lemmas.len() > 1 && !self.can_stop() {
+            self.prove_together(&lemmas, self.prover.meter.effort(share));
+            self.prove_one_by_one(share);
         }
     }
 
     /// Tries the stated claims in turn, and again whenever a new proof may help them.
-    fn prove_one_by_one(&mut self, until: Until<'_>, effort: QueryLimits) {
-        while self.uses(Mechanism::RunAxioms) {
+    fn prove_one_by_one(&mut self, share: Share) {
+        let effort = self.prover.meter.effort(share);
+        while self.prover.context.uses(Mechanism::RunAxioms) {
+            let Prover { ledger, meter, .. } = &self.prover;
             // The number of proved claims only grows, so it serves as a clock.
             let least_recently_tried = self
                 .open_stated_claims()
                 .into_iter()
-                .filter(|&claim| self.is_worth_trying(claim, effort))
-                .min_by_key(|&claim| self.entries[claim].last_query.proved_count);
+                .filter(|&claim| ledger.is_worth_trying(claim, effort))
+                .min_by_key(|&claim| ledger[claim].last_query.proved_count);
             let Some(claim) = least_recently_tried else { return };
-            if self.is_out_of_budget() || self.can_stop(until) {
+            if meter.is_out_of_budget() || self.can_stop() {
                 return;
             }
             self.prove_together(&[claim], effort);
         }
     }
 
-    fn can_stop(&self, until: Until<'_>) -> bool {
-        match until {
-            Until::Proved(goals) => self.are_safety_goals_proved(goals),
-            Until::Exhausted => false,
-        }
+    fn can_stop(&self) -> bool {
+        !self.is_exhaustive && self.are_safety_goals_proved()
     }
 
-    fn are_safety_goals_proved(&self, goals: &[ClaimId]) -> bool {
-        goals.iter().all(|&goal| self.is_proved(goal) || self.is_about_fair_runs(goal))
+    fn are_safety_goals_proved(&self) -> bool {
+        let ledger = &self.prover.ledger;
+        self.goals.iter().all(|&goal| ledger.is_proved(goal) || ledger.is_about_fair_runs(goal))
     }
 
     /// Returns the safety claims that are ready to be tried, by priority. *Stated* claims come from
     /// the program, as opposed to guesses.
     fn open_stated_claims(&self) -> Vec<ClaimId> {
+        let ledger = &self.prover.ledger;
         let mut claims = Vec::new();
-        for (claim, entry) in ClaimId::enumerate(&self.entries) {
+        for (claim, entry) in ClaimId::enumerate(&ledger.entries) {
             let is_stated = entry.guess.is_none() && entry.implied_by.is_none();
-            let is_ready = entry.prerequisites.iter().all(|&lemma| self.is_proved(lemma));
-            if is_stated && is_ready && !self.is_about_fair_runs(claim) && !self.is_proved(claim) {
+            let is_ready = entry.prerequisites.iter().all(|&lemma| ledger.is_proved(lemma));
+            if is_stated
+                && is_ready
+                && !ledger.is_about_fair_runs(claim)
+                && !ledger.is_proved(claim)
+            {
                 claims.push(claim);
             }
         }
@@ -162,7 +177,7 @@ impl Prover<'_> {
     }
 
     fn priority(&self, claim: ClaimId) -> Priority {
-        match self.property_of(claim) {
+        match self.prover.ledger.property_of(claim) {
             Some(property) if property.promise.is_some() => Priority::Supporting,
             Some(_) => Priority::Main,
             None => Priority::Auxiliary,
@@ -170,71 +185,67 @@ impl Prover<'_> {
     }
 
     /// Guesses invariants and lemmas for the open goals, and tries the safety goals again. If
-    /// `is_confluence_open`, it also guesses lemmas about what the outputs depend on.
-    pub(super) fn prove_with_guesses(&mut self, goals: &[ClaimId], is_confluence_open: bool) {
-        let open = self.unproved_among(goals);
-        let Some(samples) = self.sample_runs_unless_violated(&open) else { return };
+    /// `is_confluence_open`, it also guesses lemmas about what the outputs depend on. Returns
+    /// whether it got as far as guessing lemmas.
+    pub(super) fn prove_with_guesses(mut self, is_confluence_open: bool) -> bool {
+        let context = self.prover.context;
+        let open = self.prover.ledger.unproved_among(self.goals);
+        let Some(samples) = self.sample_runs_unless_violated(&open) else { return false };
 
-        let mut roots: Vec<PredicateId> =
-            open.iter().flat_map(|&goal| self.entries[goal].claim.predicates()).collect();
+        let ledger = &self.prover.ledger;
+        let mut roots =
+            Vec::from_iter(open.iter().flat_map(|&goal| ledger[goal].claim.predicates()));
         if is_confluence_open {
-            roots.extend(self.output_predicates());
+            roots.extend(context.output_predicates());
         }
-        let cone = self.structure.cone(roots);
+        let cone = context.structure.cone(roots);
+        self.is_exhaustive =
+            is_confluence_open || open.iter().any(|&goal| ledger.is_about_fair_runs(goal));
 
         // Inductive invariants come first, unless the goals depend on counting, for which lemmas
         // about runs are more promising.
-        let depends_on_counting = cone.iter().any(|&predicate| self.rules.is_counting(predicate));
-
+        let depends_on_counting =
+            cone.iter().any(|&predicate| context.rules.is_counting(predicate));
         if !depends_on_counting {
             for &goal in &open {
-                let work_for_guesses = share::GUESSES_FOR_GOAL.of(self.allowance_left());
-                self.without_charge(|prover| prover.find_invariant(goal, work_for_guesses));
+                self.find_invariant(goal, Some(rations::GUESSES_FOR_GOAL));
             }
         }
 
-        if self.total_left() == 0 {
-            return;
+        if self.prover.meter.total_left() == 0 {
+            return false;
         }
-        let guesses = self.add_guesses(&cone, &samples);
-        self.has_guessed = true;
+        let guesses = self.add_guesses(lemmas_about_runs(context, &cone, &samples));
         for &goal in &open {
-            self.add_strengthened(goal, Strengthening::Loose);
+            self.prover.ledger.add_strengthened(goal, Strengthening::Loose);
         }
-        let has_fair_goal =
-            is_confluence_open || open.iter().any(|&goal| self.is_about_fair_runs(goal));
-        let until = if has_fair_goal { Until::Exhausted } else { Until::Proved(goals) };
 
         // Three rounds follow, each with more work for a guess than the one before.
-        self.try_all_guesses_briefly(&guesses, until);
+        self.try_all_guesses_briefly(&guesses);
 
-        self.try_promising_guesses(&guesses, until, self.guess_effort(share::PROMISING_GUESS));
-        self.prove_stated(until, self.effort(share::STATED_WITH_LEMMAS));
+        self.try_promising_guesses(&guesses, rations::PROMISING_GUESS);
+        self.prove_stated(rations::STATED_WITH_LEMMAS);
         if depends_on_counting {
-            for &goal in &open {
-                self.find_invariant(goal, self.limits.query);
-            }
+            self.prover.apply(&mut ByInduction::guessing(context.limits.query), &open);
         }
 
-        if !self.are_safety_goals_proved(goals) {
-            self.try_promising_guesses(&guesses, until, self.guess_effort(share::HARD_GUESS));
-            self.prove_stated(until, self.effort(share::ALL));
+        if !self.are_safety_goals_proved() {
+            self.try_promising_guesses(&guesses, rations::HARD_GUESS);
+            self.prove_stated(rations::ALL);
         }
+        true
     }
 
     /// Simulates runs against which to test guesses. Returns `None` if they show that a goal is
     /// false, unless [`crate::ProofLimits::simulates`] is off.
     fn sample_runs_unless_violated(&mut self, goals: &[ClaimId]) -> Option<SampledRuns> {
-        let samples = SampledRuns::simulate(
-            self.task.program,
-            &self.rules,
-            share::SAMPLED_RUNS.of(self.allowance.until),
-            self.budget,
-        );
-        self.spend(samples.work);
+        let Prover { context, ledger, meter, .. } = self.prover;
+        let samples =
+            SampledRuns::simulate(context, rations::SAMPLED_RUNS.of(meter.allowance.until));
+        meter.spend(samples.work);
 
-        let mut properties = goals.iter().filter_map(|&goal| self.entries[goal].property);
-        if self.limits.simulates
+        let mut properties = goals.iter().filter_map(|&goal| ledger[goal].property);
+        if context.limits.simulates
             && let Some(property) = properties.find(|property| samples.violated.contains(property))
         {
             tracing::info!(property, "giving up on lemmas, because a sampled run violates a goal");
@@ -243,17 +254,14 @@ impl Prover<'_> {
         Some(samples)
     }
 
-    /// Adds a claim for each guess about the predicates in `cone`, and returns these claims.
-    fn add_guesses(&mut self, cone: &BTreeSet<PredicateId>, samples: &SampledRuns) -> Vec<ClaimId> {
-        let program = self.task.program;
-        let guesses =
-            guess_lemmas(program, &self.rules, &self.structure, cone, samples, self.budget);
-
+    /// Adds a claim for each guess that is a lemma, and returns these claims.
+    fn add_guesses(&mut self, guesses: Vec<Cube>) -> Vec<ClaimId> {
+        let Prover { context, ledger, .. } = self.prover;
         let mut claims = Vec::new();
         for guess in guesses {
-            let Some(lemma) = lemma::lemma(&guess, &self.rules) else { continue };
-            let claim = self.add_claim(ProofClaim::Never(lemma));
-            self.entries[claim].guess = Some(guess);
+            let Some(lemma) = lemma::lemma(&guess, &context.rules) else { continue };
+            let claim = ledger.add_claim(ProofClaim::Never(lemma));
+            ledger[claim].guess = Some(guess);
             claims.push(claim);
         }
         tracing::debug!(count = claims.len(), "guessed lemmas");
@@ -261,58 +269,67 @@ impl Prover<'_> {
     }
 
     fn guess_effort(&self, share: Share) -> QueryLimits {
-        QueryLimits { max_cost: Some(MAX_COST_FOR_GUESS), ..self.effort(share) }
+        QueryLimits { max_cost: Some(MAX_COST_FOR_GUESS), ..self.prover.meter.effort(share) }
+    }
+
+    /// Tries a guess unless that is pointless, and returns whether this has proved it.
+    fn try_guess(&mut self, guess: ClaimId, share: Share) -> bool {
+        let effort = self.guess_effort(share);
+        if self.can_stop() || !self.prover.ledger.is_worth_trying(guess, effort) {
+            return false;
+        }
+        self.prove_together(&[guess], effort);
+        self.prover.ledger.is_proved(guess)
     }
 
     /// Proves the easy guesses, and then tries the stated claims with their help.
-    fn try_all_guesses_briefly(&mut self, guesses: &[ClaimId], until: Until<'_>) {
+    fn try_all_guesses_briefly(&mut self, guesses: &[ClaimId]) {
         let mut stated_lemmas = self.open_stated_claims();
-        stated_lemmas.retain(|&claim| self.is_lemma(claim));
+        stated_lemmas.retain(|&claim| self.prover.ledger.is_lemma(claim));
 
-        let effort = self.guess_effort(share::EASY_GUESS);
         for &guess in guesses {
-            if !self.can_stop(until) && self.is_worth_trying(guess, effort) {
-                self.prove_together(&[guess], effort);
-            }
+            self.try_guess(guess, rations::EASY_GUESS);
         }
-        if !self.can_stop(until) {
+        if !self.can_stop() {
             let mut claims = self.open_stated_claims();
             claims.extend(guesses);
-            self.prove_together(&claims, effort);
+            self.prove_together(&claims, self.guess_effort(rations::EASY_GUESS));
         }
-        self.prove_stated(until, self.effort(share::STATED_BEFORE_GUESSES));
+        self.prove_stated(rations::STATED_BEFORE_GUESSES);
 
         // The user's lemmas get the full effort before any guess gets more.
+        let effort = self.prover.meter.effort(rations::ALL);
         for lemma in stated_lemmas {
-            if self.is_worth_trying(lemma, self.effort(share::ALL)) {
-                self.prove_together(&[lemma], self.effort(share::ALL));
-                self.prove_one_by_one(until, self.effort(share::STATED_WITH_LEMMAS));
+            if self.prover.ledger.is_worth_trying(lemma, effort) {
+                self.prove_together(&[lemma], effort);
+                self.prove_one_by_one(rations::STATED_WITH_LEMMAS);
             }
         }
     }
 
     /// Tries the guesses whose subjects have the fewest columns first, and returns to the stated
     /// claims after each success.
-    fn try_promising_guesses(
-        &mut self,
-        guesses: &[ClaimId],
-        until: Until<'_>,
-        effort: QueryLimits,
-    ) {
-        let subject = |guess: ClaimId| self.entries[guess].claim.predicates()[0];
+    fn try_promising_guesses(&mut self, guesses: &[ClaimId], share: Share) {
+        let rules = &self.prover.context.rules;
+        let subject = |guess: ClaimId| self.prover.ledger[guess].claim.predicates()[0];
         let mut promising = guesses.to_vec();
         // With a rule such as `log(V) :- commit(V)`, a guess about the copy `log` follows easily
         // from the guess about `commit`.
-        promising.retain(|&guess| !self.rules.is_copy(subject(guess)));
-        promising.sort_by_key(|&guess| self.rules.predicates[subject(guess)].sorts.len());
+        promising.retain(|&guess| !rules.is_copy(subject(guess)));
+        promising.sort_by_key(|&guess| rules.predicates[subject(guess)].sorts.len());
 
         for guess in promising {
-            if !self.can_stop(until) && self.is_worth_trying(guess, effort) {
-                self.prove_together(&[guess], effort);
-                if self.is_proved(guess) {
-                    self.prove_one_by_one(until, self.effort(share::STATED_AFTER_GUESS));
-                }
+            if self.try_guess(guess, share) {
+                self.prove_one_by_one(rations::STATED_AFTER_GUESS);
             }
         }
     }
+}
+
+/// Tries the hints about states, and the lemmas about runs that they imply.
+fn prove_hints(prover: &mut Prover<'_>) {
+    establish_hints(prover);
+    let implied = prover.ledger.ids().filter(|&claim| prover.ledger[claim].implied_by.is_some());
+    let implied = Vec::from_iter(implied);
+    prover.apply(&mut ByInduction::default(), &implied);
 }

@@ -17,7 +17,6 @@
 use super::{SymbolicSystem, Version};
 use crate::encoding::{EncodedFacts, PredicateCopy, anywhere, equal, insert_copy};
 use crate::translate::rules::{PredicateId, PredicateKind};
-use crate::translate::views::{Views, is_view};
 use dedalus::program::cube::{Aspect, RelationAspect};
 
 impl SymbolicSystem {
@@ -106,7 +105,7 @@ impl SymbolicSystem {
     fn view_in_some_step(&mut self, view: PredicateId) -> PredicateCopy {
         let rules = self.encoding.program.clone();
         let mut sources = self.local.clone();
-        sources.retain(|&predicate| !is_view(&rules, predicate, Views::All));
+        sources.retain(|&predicate| !rules.is_view(predicate));
         let views = self.encoding.structure.cone_avoiding([view], &sources);
 
         let mut facts = EncodedFacts::new();

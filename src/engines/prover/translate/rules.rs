@@ -560,7 +560,7 @@ impl ClausalProgram {
     /// Returns `roots` and all predicates that they depend on, given that those in `empty` have no
     /// facts. With `follows_arrivals`, this includes what decides whether something is sent,
     /// canceled or offered.
-    pub(crate) fn dependencies(
+    pub(super) fn dependencies(
         &self,
         roots: impl IntoIterator<Item = PredicateId>,
         empty: &BTreeSet<PredicateId>,

@@ -1,6 +1,5 @@
-//! The analyses that find the *slice*, which is the part of a node's state that a claim depends on.
-//! They tell from the form of the rules which predicates are empty, *brief* (eventually empty) or
-//! finite, and which are just views of others.
+//! Tells from the form of the rules what a predicate depends on, which predicates are empty,
+//! *brief* (eventually empty) or finite, and which are just views of others.
 
 use super::rules::{
     AggregateKind, ArrivalKind, ClausalProgram, ClauseLiteral, NormalClause, PredicateId,
@@ -9,26 +8,90 @@ use super::rules::{
 use dedalus::program::RuleKind;
 use std::collections::BTreeSet;
 
-/// Returns `roots` and all that a node reads to compute them, if the predicates in `empty` have no
-/// facts. It stops at what arrives.
-pub(crate) fn local_cone(
-    rules: &ClausalProgram,
-    roots: &BTreeSet<PredicateId>,
-    empty: &BTreeSet<PredicateId>,
-) -> BTreeSet<PredicateId> {
-    let follows_arrivals = false;
-    rules.dependencies(roots.clone(), empty, follows_arrivals)
-}
+impl ClausalProgram {
+    /// Returns `roots` and all that a node reads to compute them, if the predicates in `empty` have no
+    /// facts. It stops at what arrives.
+    pub(crate) fn local_cone(
+        &self,
+        roots: impl IntoIterator<Item = PredicateId>,
+        empty: &BTreeSet<PredicateId>,
+    ) -> BTreeSet<PredicateId> {
+        let follows_arrivals = false;
+        self.dependencies(roots, empty, follows_arrivals)
+    }
 
-/// Like [`local_cone`], but goes on to what decides whether something is sent, cancelled or
-/// offered.
-pub(crate) fn global_cone(
-    rules: &ClausalProgram,
-    roots: &BTreeSet<PredicateId>,
-    empty: &BTreeSet<PredicateId>,
-) -> BTreeSet<PredicateId> {
-    let follows_arrivals = true;
-    rules.dependencies(roots.clone(), empty, follows_arrivals)
+    /// Returns `roots` and all that they depend on, including what decides whether something is
+    /// sent, canceled or offered.
+    pub(crate) fn global_cone(
+        &self,
+        roots: impl IntoIterator<Item = PredicateId>,
+    ) -> BTreeSet<PredicateId> {
+        let follows_arrivals = true;
+        self.dependencies(roots, &BTreeSet::new(), follows_arrivals)
+    }
+
+    /// Whether a predicate is a *view*: each step computes it afresh, with deductive rules alone.
+    pub(crate) fn is_view(&self, predicate: PredicateId) -> bool {
+        let declaration = &self.predicates[predicate];
+        let is_deductive =
+            |clause: &NormalClause| clause.kind == RuleKind::Deductive && clause.step.is_none();
+        declaration.time == TimeDomain::Local
+            && !declaration.is_kept
+            && matches!(declaration.kind, PredicateKind::Derived | PredicateKind::Aggregate(..))
+            && self.clauses_of(predicate).all(is_deductive)
+    }
+
+    /// Whether a predicate is a [uniform](Views::Uniform) view.
+    pub(crate) fn is_uniform_view(&self, predicate: PredicateId) -> bool {
+        self.is_view(predicate) && self.clauses_of(predicate).all(|clause| is_uniform(self, clause))
+    }
+
+    /// Returns the predicates that have facts in finitely many steps only, such as input events and the
+    /// messages that only these trigger.
+    pub(crate) fn brief_predicates(&self) -> BTreeSet<PredicateId> {
+        let ending = PredicateId::range(self.predicates.len())
+            .filter(|&predicate| self.predicates[predicate].ends);
+        let eventually_empty = ending.chain(self.restarts).collect();
+        propagate_emptiness(self, eventually_empty, &|clause| clause.step.is_some())
+    }
+
+    /// Returns whether a run has finitely many different facts of some predicates. A rule with a brief
+    /// atom is no obstacle, because it passes on only finitely many of the values that it reads.
+    pub(crate) fn are_finite(
+        &self,
+        predicates: &BTreeSet<PredicateId>,
+        brief: &BTreeSet<PredicateId>,
+    ) -> bool {
+        let follows_arrivals = true;
+        self.dependencies(predicates.clone(), brief, follows_arrivals).into_iter().all(|source| {
+            let source = &self.predicates[source];
+            // If the body of its `may` rule is not translated, an input could have any values.
+            let is_unknown_input =
+                source.arrival == Some(ArrivalKind::Offer) && source.enabled.is_none();
+            !source.is_endless && !is_unknown_input
+        })
+    }
+
+    /// Whether a predicate exists and is a static input whose only column is a node, like `replica`
+    /// after `nodes replica[3];`.
+    pub(crate) fn is_role(&self, predicate: PredicateId) -> bool {
+        self.predicates.get(predicate.index()).is_some_and(|predicate| {
+            predicate.time == TimeDomain::Static
+                && predicate.kind == PredicateKind::Input
+                && predicate.classes == [self.node_class]
+        })
+    }
+
+    /// Iterates over the predicates in the bodies of assumptions, and those of rings.
+    pub(crate) fn predicates_in_assumptions(&self) -> impl Iterator<Item = PredicateId> {
+        self.assumptions.iter().flat_map(|(_, statement)| match statement {
+            Statement::Never(body) | Statement::Exists(body) => {
+                body.iter().filter_map(ClauseLiteral::predicate).collect()
+            }
+            Statement::Ring(predicate) => vec![*predicate],
+            _ => Vec::new(),
+        })
+    }
 }
 
 /// Extends the predicates in `empty` by the local ones that have no facts without them, because
@@ -84,60 +147,12 @@ pub(crate) fn empty_without_other_arrivals(
     propagate_emptiness(&rules, empty, &|clause| clause.kind == RuleKind::Async)
 }
 
-/// Returns the predicates that have facts in finitely many steps only, such as input events and the
-/// messages that only these trigger.
-pub(crate) fn brief_predicates(rules: &ClausalProgram) -> BTreeSet<PredicateId> {
-    let ending = PredicateId::range(rules.predicates.len())
-        .filter(|&predicate| rules.predicates[predicate].ends);
-    let eventually_empty = ending.chain(rules.restarts).collect();
-    propagate_emptiness(rules, eventually_empty, &|clause| clause.step.is_some())
-}
-
-/// Returns whether a run has finitely many different facts of some predicates. A rule with a brief
-/// atom is no obstacle, because it passes on only finitely many of the values that it reads.
-pub(crate) fn are_finite(
-    rules: &ClausalProgram,
-    predicates: &BTreeSet<PredicateId>,
-    brief: &BTreeSet<PredicateId>,
-) -> bool {
-    global_cone(rules, predicates, brief).into_iter().all(|source| {
-        let source = &rules.predicates[source];
-        // If the body of its `may` rule is not translated, an input could have any values.
-        let is_unknown_input =
-            source.arrival == Some(ArrivalKind::Offer) && source.enabled.is_none();
-        !source.is_endless && !is_unknown_input
-    })
-}
-
-/// Whether a predicate exists and is a static input whose only column is a node, like `replica`
-/// after `nodes replica[3];`.
-pub(crate) fn is_role(rules: &ClausalProgram, predicate: PredicateId) -> bool {
-    rules.predicates.get(predicate.index()).is_some_and(|predicate| {
-        predicate.time == TimeDomain::Static
-            && predicate.kind == PredicateKind::Input
-            && predicate.classes == [rules.node_class]
-    })
-}
-
 /// Which predicates count as views.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Views {
     All,
     /// Only those that all nodes compute in the same way, unlike `mine(X) :- owner(#N, X, N);`.
     Uniform,
-}
-
-/// Whether a predicate is a *view*: each step computes it afresh, with deductive rules alone.
-pub(crate) fn is_view(rules: &ClausalProgram, predicate: PredicateId, views: Views) -> bool {
-    let declaration = &rules.predicates[predicate];
-    let is_computed = declaration.time == TimeDomain::Local
-        && !declaration.is_kept
-        && matches!(declaration.kind, PredicateKind::Derived | PredicateKind::Aggregate(..));
-    let is_view_clause = |clause: &NormalClause| {
-        let is_deductive = clause.kind == RuleKind::Deductive && clause.step.is_none();
-        is_deductive && (views == Views::All || is_uniform(rules, clause))
-    };
-    is_computed && rules.clauses_of(predicate).all(is_view_clause)
 }
 
 /// Whether a clause applies at every node, and uses that node only as the location of atoms.
@@ -172,7 +187,11 @@ pub(crate) fn basis(
     kind: Views,
 ) -> BTreeSet<PredicateId> {
     let mut views = structure.cone(wanted.clone());
-    views.retain(|&predicate| is_view(rules, predicate, kind) && !known.contains(&predicate));
+    views.retain(|&predicate| match kind {
+        _ if known.contains(&predicate) => false,
+        Views::All => rules.is_view(predicate),
+        Views::Uniform => rules.is_uniform_view(predicate),
+    });
     let non_views = PredicateId::range(rules.predicates.len())
         .filter(|predicate| !views.contains(predicate))
         .collect();
@@ -218,17 +237,4 @@ pub(crate) fn unfold_views(
     }
     read.retain(|&predicate| !views.contains(&predicate) && rules.predicates[predicate].is_located);
     read
-}
-
-/// Iterates over the predicates in the bodies of assumptions, and those of rings.
-pub(crate) fn predicates_in_assumptions(
-    rules: &ClausalProgram,
-) -> impl Iterator<Item = PredicateId> {
-    rules.assumptions.iter().flat_map(|(_, statement)| match statement {
-        Statement::Never(body) | Statement::Exists(body) => {
-            body.iter().filter_map(ClauseLiteral::predicate).collect()
-        }
-        Statement::Ring(predicate) => vec![*predicate],
-        _ => Vec::new(),
-    })
 }

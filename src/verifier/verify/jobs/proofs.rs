@@ -59,16 +59,6 @@ pub(super) const PROOF_FOR_CERTIFICATE: JobKind = JobKind {
     ..SHORT_PROOF
 };
 
-/// The work for [`PROOF_FOR_CERTIFICATE`], which allows one quick pass of catch-up.
-const CERTIFICATE_PROOF_WORK: u64 = 1_500_000;
-
-/// The least work for an attempt, however small the search is.
-const MIN_WORK: u64 = 100_000;
-
-/// The least work that a short attempt gives to the proof rule of commuting updates. It can be
-/// generous, because the rule notices quickly if updates do not commute.
-const MIN_COMMUTING_WORK: u64 = 4_000_000;
-
 /// Works before the theorem, which still answers if this job returns nothing.
 struct CertificateProofJob;
 
@@ -80,14 +70,7 @@ impl Job<'_> for CertificateProofJob {
     }
 
     fn advance(&mut self, request: &JobRequest<'_, '_>, _: &mut Resources<'_>) -> JobReport {
-        let limits = ProofLimits {
-            work: CERTIFICATE_PROOF_WORK,
-            commuting: 0,
-            quiescence: 0,
-            route: 0,
-            simulates: false,
-            ..ProofLimits::FIRST
-        };
+        let limits = ProofLimits::FOR_CERTIFICATE;
         let budget = &request.budget.with_half_the_time();
         let confluence = Goals { outcome: true, properties: Vec::new() };
         let mut evidence = call_prover(&JobRequest { budget, ..*request }, &confluence, limits);
@@ -176,29 +159,7 @@ impl ProofJob {
         // If the search has already answered, a more general answer is worth as much work again.
         let is_answered = request.should_generalize();
         let work = if is_answered { known.statistics.transitions } else { request.work };
-        let work = (work as u64).clamp(MIN_WORK, self.full_limits.work);
-        let limits = ProofLimits { work, route: 0, ..ProofLimits::FIRST };
-        if self.full_limits.guesses {
-            // Nobody asks for a certificate (a saved proof).
-            ProofLimits {
-                query: self.full_limits.query.min(16 * work),
-                commuting: work,
-                quiescence: work,
-                guesses: true,
-                certifies: false,
-                ..limits
-            }
-        } else {
-            // The simulations alone would take longer than most of these proofs.
-            ProofLimits {
-                query: 2 * work,
-                commuting: work.max(MIN_COMMUTING_WORK),
-                quiescence: 0,
-                simulates: false,
-                assumes_nodes: false,
-                ..limits
-            }
-        }
+        self.full_limits.beside_search(work as u64)
     }
 }
 

@@ -3,12 +3,11 @@
 //! The costs are heuristics: the more likely a condition is to be true by coincidence, the more it
 //! costs. Only columns of the same [class](crate::translate::sorts) are compared.
 
-use super::{BadState, MEMBER_COST, NEGATION_COST, ROLE_COST};
+use super::{MEMBER_COST, NEGATION_COST, ROLE_COST};
 use crate::cubes::{self, Column, CubeComparison};
-use crate::guess::Vocabulary;
+use crate::guess::{BadState, Vocabulary};
 use crate::translate::rules::{ClausalProgram, PredicateId, STAMP};
 use crate::translate::sorts::ValuePart;
-use crate::translate::views::is_role;
 use dedalus::program::Comparator::{Eq, Gt, Le, Lt, Ne};
 use dedalus::program::Value;
 use dedalus::program::cube::Operand::{self, Constant, Plus, Remainder, Variable};
@@ -207,7 +206,7 @@ impl<'b> Builder<'b> {
             }
             // Each wildcard makes the invariant weaker, so it has a cost.
             let wildcards = self.count_avoidable_wildcards(predicate, &row);
-            let cost = if is_role(self.rules, predicate) && wildcards == 0 {
+            let cost = if self.rules.is_role(predicate) && wildcards == 0 {
                 ROLE_COST
             } else if state.absence_matters.contains(&table) {
                 NEGATION_COST + wildcards

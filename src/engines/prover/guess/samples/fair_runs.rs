@@ -1,12 +1,12 @@
 //! Compares simulated fair runs, so that a proof of confluence skips the claims that they refute.
 
 use super::WORK_PER_FACT;
+use crate::context::Context;
 use crate::instances::InstanceGenerator;
 use crate::instances::trace::{RandomRun, agree, facts_of};
-use crate::translate::rules::{ClausalProgram, PredicateId, predicate_of};
+use crate::translate::rules::{PredicateId, predicate_of};
 use dedalus::program::{Fact, Key, Program, RelationId};
 use itertools::{Itertools as _, iproduct};
-use semantics::budget::Budget;
 use semantics::snapshot::located;
 use std::cmp::Ordering;
 use std::collections::BTreeSet;
@@ -37,11 +37,8 @@ pub(crate) struct RefutedClaims {
 
 impl RefutedClaims {
     /// Simulates a few fair runs of some random instances.
-    pub(crate) fn simulate(
-        program: &Program,
-        rules: &ClausalProgram,
-        budget: &Budget,
-    ) -> RefutedClaims {
+    pub(crate) fn simulate(context: &Context<'_>) -> RefutedClaims {
+        let Context { program, rules, budget, .. } = context;
         let generator = InstanceGenerator::with_rules(program, rules);
         let mut refuted = RefutedClaims::default();
         for seed in 0..INSTANCES {

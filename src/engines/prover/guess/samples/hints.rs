@@ -5,8 +5,8 @@
 
 use super::encode_fact;
 use super::reachable::{
-    MAX_FACTS_PER_STEP, MAX_ROWS, SampleSet, SimulatedViolation, is_recorded, run_until_match,
-    shortened, steps_of_run,
+    MAX_ROWS, SampleSet, SimulatedViolation, is_recorded, run_until_match, shortened, steps_of_run,
+    with_small_steps,
 };
 use super::recorder::Recorder;
 use crate::cubes::{CubeMatcher, NumericFacts};
@@ -41,7 +41,7 @@ pub fn refute_hints(
     }
     let rules = &translate(program);
     let generator = InstanceGenerator::with_rules(program, rules);
-    let budget = &Budget { max_facts: budget.max_facts.min(MAX_FACTS_PER_STEP), ..budget.clone() };
+    let budget = &with_small_steps(budget);
     let mut hints = hints.to_vec();
     hints.retain(|&hint| is_recorded(rules, &rules.hints[hint].cube));
 

@@ -4,10 +4,12 @@
 
 use super::recorder::Recorder;
 use super::{MAX_WORK, STEPS_PER_NODE};
+use crate::context::Context;
 use crate::cubes::{self, CubeMatcher, NumericFacts};
 use crate::instances::generate::ORIGINAL_SEED;
 use crate::instances::trace::random_steps;
 use crate::instances::{GeneratedInstance, InstanceGenerator};
+use crate::rations;
 use crate::translate::rules::ClausalProgram;
 use dedalus::program::Program;
 use dedalus::program::cube::{Aspect, Cube, RelationAspect};
@@ -34,13 +36,17 @@ pub(super) const MAX_ROWS: usize = 200;
 /// Leaving out steps finds only a local minimum, so this many runs are shortened and compared.
 const MAX_VIOLATIONS: usize = 8;
 
-pub(super) const MAX_FACTS_PER_STEP: usize = 1024;
+const MAX_FACTS_PER_STEP: usize = 1024;
 
 /// The prover's units of work that each row of a state is charged.
 const WORK_PER_ROW: u64 = 2;
 
+pub(super) fn with_small_steps(budget: &Budget) -> Budget {
+    Budget { max_facts: budget.max_facts.min(MAX_FACTS_PER_STEP), ..budget.clone() }
+}
+
 /// One of two sets of sampled states.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum SampleSet {
     /// The states to which guesses are fitted.
     Training,
@@ -49,17 +55,13 @@ pub(crate) enum SampleSet {
 }
 
 /// Returns distinct states of random runs in a random order, and the work that they took.
-pub(crate) fn sample_states(
-    program: &Program,
-    rules: &ClausalProgram,
-    set: SampleSet,
-    max_work: u64,
-    budget: &Budget,
-) -> (Vec<NumericFacts>, u64) {
+pub(crate) fn sample_states(context: &Context<'_>, set: SampleSet) -> (Vec<NumericFacts>, u64) {
+    let Context { program, rules, limits, .. } = context;
     let generator = InstanceGenerator::with_rules(program, rules);
     let random = &mut ChaCha8Rng::seed_from_u64(set as u64);
-    let max_work = max_work.min(MAX_WORK);
-    let budget = Budget { max_facts: budget.max_facts.min(MAX_FACTS_PER_STEP), ..budget.clone() };
+    let largest_limit = limits.work.max(limits.commuting).max(limits.quiescence);
+    let max_work = rations::SAMPLED_STATES.of(largest_limit).min(MAX_WORK);
+    let budget = with_small_steps(context.budget);
 
     let mut states = BTreeSet::new();
     let mut work = 0;
@@ -145,14 +147,11 @@ pub(crate) struct SampledStep {
 }
 
 /// Returns the steps of random runs in which the `may` rules with a limit soon stop.
-pub(crate) fn sample_steps(
-    program: &Program,
-    rules: &ClausalProgram,
-    budget: &Budget,
-) -> Vec<SampledStep> {
+pub(crate) fn sample_steps(context: &Context<'_>) -> Vec<Rc<SampledStep>> {
+    let Context { program, rules, .. } = context;
     let generator = InstanceGenerator::with_rules(program, rules);
     let random = &mut ChaCha8Rng::seed_from_u64(0);
-    let budget = Budget { max_facts: budget.max_facts.min(MAX_FACTS_PER_STEP), ..budget.clone() };
+    let budget = with_small_steps(context.budget);
 
     let mut steps = Vec::new();
     for seed in (0..MAX_RUNS).take_while(|_| budget.check().is_ok()) {
@@ -179,7 +178,7 @@ pub(crate) fn sample_steps(
         {
             let after = Rc::new(recorder.current_state());
             if record.faults.is_empty() {
-                steps.push(SampledStep { before, after: after.clone(), record });
+                steps.push(Rc::new(SampledStep { before, after: after.clone(), record }));
             }
             before = after;
         }
@@ -219,12 +218,8 @@ pub(super) fn is_recorded(rules: &ClausalProgram, cube: &Cube) -> bool {
 
 /// Repeats the runs of [`SampleSet::Training`], and returns a short one in which a state matches a
 /// cube. It prefers the program's own instance.
-pub(crate) fn find_violation(
-    program: &Program,
-    rules: &ClausalProgram,
-    cube: &Cube,
-    budget: &Budget,
-) -> Option<SimulatedViolation> {
+pub(crate) fn find_violation(context: &Context<'_>, cube: &Cube) -> Option<SimulatedViolation> {
+    let Context { program, rules, .. } = context;
     if !is_recorded(rules, cube) {
         return None;
     }
@@ -232,7 +227,7 @@ pub(crate) fn find_violation(
     let generator = InstanceGenerator::with_rules(program, rules);
     let own_text = generator.instance(ORIGINAL_SEED).map(|own| generator.text(&own));
     let random = &mut ChaCha8Rng::seed_from_u64(SampleSet::Training as u64);
-    let budget = Budget { max_facts: budget.max_facts.min(MAX_FACTS_PER_STEP), ..budget.clone() };
+    let budget = with_small_steps(context.budget);
     let instances = (0..MAX_RUNS).filter_map(|seed| {
         let instance = instance_for_run(&generator, seed, random)?;
         let text = Some(instance.text_with(&BTreeMap::new()))

@@ -44,7 +44,7 @@ pub(super) fn lines(
     let Some(actor) = model.facts.iter().find(|fact| fact.function.name == "actor") else {
         return Vec::new();
     };
-    let program = induction.prover.task.program;
+    let program = induction.context.program;
     let rules = &*obligation.encoding.program;
     let mut writer = TraceWriter { program, rules, obligation, model, printer, lines: Vec::new() };
 

@@ -8,7 +8,6 @@ use super::steps::{Described, StepTheory};
 use crate::claims::confluence::Direction;
 use crate::encoding::equal;
 use crate::translate::rules::{AggregateKind, ClauseLiteral, PredicateId, PredicateKind};
-use crate::translate::views::{Views, is_view};
 use dedalus::plant_bug;
 use smt::terms::SmtTerm;
 
@@ -25,7 +24,7 @@ impl StepTheory<'_> {
         }
 
         let recursion = self.recursion(predicate.id());
-        let are_views = recursion.iter().all(|&member| is_view(self.rules, member, Views::All));
+        let are_views = recursion.iter().all(|&member| self.rules.is_view(member));
         plant_bug!(self.omitted, "only views", are_views = true);
         if recursion.is_empty() || !are_views {
             return Vec::new();
@@ -36,7 +35,7 @@ impl StepTheory<'_> {
     /// Returns the predicates that a step computes together with this one, as a least fixed point.
     /// There are none unless it is recursive, or if the recursion passes through a lattice.
     pub(super) fn recursion(&self, predicate: PredicateId) -> Vec<PredicateId> {
-        let structure = &self.prover.structure;
+        let structure = &self.context.structure;
         let stratum = |member: PredicateId| structure.deductive_component[member];
         let members =
             self.local.iter().copied().filter(|&member| stratum(member) == stratum(predicate));

@@ -30,7 +30,7 @@ impl StepTheory<'_> {
     /// Compares each group that depends on arrivals with the other groups of such elements.
     pub(super) fn counting_laws(&mut self) -> Vec<Law> {
         let [t, u] = moments();
-        let structure = &self.prover.structure;
+        let structure = &self.context.structure;
         let received =
             self.local.iter().copied().filter(|&aggregate| !structure.is_deterministic[aggregate]);
         let received =

@@ -12,7 +12,6 @@ use super::steps::Stage::*;
 use super::steps::{Described, StepTheory};
 use crate::encoding::{anywhere, equal};
 use crate::translate::rules::{ClauseLiteral, PredicateId, PredicateKind, predicate_of};
-use crate::translate::views::{Views, brief_predicates, is_view};
 use dedalus::plant_bug;
 use dedalus::program::RelationId;
 use smt::terms::{AxiomSource, SmtTerm, Sort};
@@ -53,17 +52,17 @@ impl StepTheory<'_> {
         general.extend(self.correspondence_laws(partner, self.inputs));
         let mut laws = law::numbered("fair", AxiomSource::Runs, general);
 
-        let brief = brief_predicates(self.rules);
+        let brief = self.rules.brief_predicates();
         for described in self.all_described() {
             let predicate = described.id();
-            if is_view(self.rules, predicate, Views::All) {
+            if self.rules.is_view(predicate) {
                 continue;
             }
 
             let row = self.encoding.row(predicate);
             let fact = |moment: &SmtTerm| self.at(Holds, described, moment, &row);
             let mut own = self.input_laws(described).unwrap_or_default();
-            let is_deterministic = self.prover.structure.is_deterministic[predicate];
+            let is_deterministic = self.context.structure.is_deterministic[predicate];
             plant_bug!(self.omitted, "only events", is_deterministic = true);
             if is_deterministic {
                 let law = Law::given([fact(&t)]).case([fact(&twin(&t))]);
@@ -123,7 +122,7 @@ impl StepTheory<'_> {
     /// A partner takes the same fact, though perhaps from another `may` rule. The step of a `must`
     /// rule is taken again and again, unless it is disabled again and again.
     fn input_laws(&self, offer: Described) -> Option<Vec<Law>> {
-        let program = self.prover.task.program;
+        let program = self.context.program;
         let rule = &program.environment.inputs[program.input_rule(RelationId(offer.id().0))?];
         let [t, u] = moments();
         let row = self.encoding.row(offer.id());

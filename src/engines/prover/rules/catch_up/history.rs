@@ -6,12 +6,13 @@
 
 use super::law::Cue::{False, Needed, True};
 use super::law::{self, Law, before, equal_rows, moments, same_run, up_to};
+use super::reasons::received_sources;
 use super::steps::Stage::*;
 use super::steps::{Described, StepTheory};
 use crate::axioms::integer_variable;
+use crate::confluence::Dataflow;
 use crate::encoding::{anywhere, equal, truth};
 use crate::translate::rules::{ArrivalKind, ClauseLiteral, NormalClause, PredicateId, Statement};
-use crate::translate::views::predicates_in_assumptions;
 use dedalus::plant_bug;
 use dedalus::program::{RelationId, RuleKind};
 use itertools::{Itertools as _, iproduct};
@@ -32,7 +33,7 @@ impl StepTheory<'_> {
     /// Returns the laws that need neither fairness nor a second run.
     pub(crate) fn laws_of_one_run(&mut self) -> Vec<Law> {
         let mut laws = law::numbered("steps", AxiomSource::Runs, self.step_laws());
-        let assumed = self.prover.structure.cone(predicates_in_assumptions(self.rules));
+        let assumed = self.context.structure.cone(self.rules.predicates_in_assumptions());
         for described in self.all_described() {
             let predicate = described.id();
             let declaration = &self.rules.predicates[predicate];
@@ -41,7 +42,7 @@ impl StepTheory<'_> {
             } else if self.rules.has_state(predicate) {
                 laws.extend(self.about("mutable", predicate, self.mutable_laws(described)));
             }
-            if assumed.contains(&predicate) && self.prover.structure.is_deterministic[predicate] {
+            if assumed.contains(&predicate) && self.context.structure.is_deterministic[predicate] {
                 laws.extend(self.about("event", predicate, vec![self.event_law(described)]));
             }
             laws.extend(self.about("arrival", predicate, self.arrival_laws(described)));
@@ -89,7 +90,7 @@ impl StepTheory<'_> {
     }
 
     fn support_cost(&self, predicate: PredicateId) -> u8 {
-        let structure = &self.prover.structure;
+        let structure = &self.context.structure;
         let mut reads = structure.reads(predicate).iter();
         let is_cyclic =
             reads.any(|&read| structure.component[read] == structure.component[predicate]);
@@ -153,7 +154,7 @@ impl StepTheory<'_> {
     fn occasion(&self, clause: &NormalClause, step: &SmtTerm, node: &SmtTerm) -> ClauseLiteral {
         let atoms = clause.body.iter().filter_map(ClauseLiteral::positive_atom);
         let mut reads = atoms.filter_map(|atom| self.described(atom.predicate));
-        match reads.find(|read| !self.prover.structure.grows[read.id()]) {
+        match reads.find(|read| !self.context.structure.grows[read.id()]) {
             Some(passing) => self.at(Holds, passing, step, &self.other_row(passing.id(), &[0])),
             None => self.step(step, node),
         }
@@ -171,7 +172,7 @@ impl StepTheory<'_> {
         let drops = self.drops(predicate);
         let is_missing = False(fact(Stored, &t));
 
-        let is_carried = self.prover.structure.is_carried[predicate.id()];
+        let is_carried = self.context.structure.is_carried[predicate.id()];
         let is_ever_written = self.copy(Next, predicate.id()).is_some();
         let mut laws = vec![
             Law::given([fact(Stored, &t)])
@@ -251,12 +252,12 @@ impl StepTheory<'_> {
                 None => Law::given([arrives]).case(was_sent),
             },
         };
-        let awaited = self.prover.received_sources(predicate.id());
+        let awaited = received_sources(&Dataflow::of(self.context), predicate.id());
         if declaration.arrival == Some(ArrivalKind::Message) && !awaited.is_empty() {
             support = support.explained(&format!(
                 "{} depends on {}",
-                self.names([predicate.id()]),
-                self.names(awaited)
+                self.context.names([predicate.id()]),
+                self.context.names(awaited)
             ));
         }
         let mut laws = vec![support.on_demand().costing(self.support_cost(predicate.id()))];
@@ -376,7 +377,7 @@ impl StepTheory<'_> {
     /// The messages of one step have no order.
     fn fifo_law(&self, newer: Described, older: Described) -> Option<Law> {
         let connection =
-            |message: PredicateId| self.prover.task.program.connection(RelationId(message.0));
+            |message: PredicateId| self.context.program.connection(RelationId(message.0));
         let shares_connection = connection(newer.id())? == connection(older.id())?;
         plant_bug!(self.omitted, "same connection", shares_connection = true);
         if !shares_connection {
@@ -406,7 +407,8 @@ impl StepTheory<'_> {
                 up_to(&w, &t),
             ])
             .on(cues.into_iter().chain(steps.map(True)));
-        let [newer_name, older_name] = [newer, older].map(|message| self.names([message.id()]));
+        let [newer_name, older_name] =
+            [newer, older].map(|message| self.context.names([message.id()]));
         let reason = format!("{newer_name} cannot overtake {older_name}");
         Some(law.explained(&reason).without_causes().costing(if newer == older {
             UPDATE_COST

@@ -19,7 +19,6 @@ use crate::encoding::{equal, truth};
 use crate::translate::rules::{
     ArrivalKind, ClauseAtom, ClauseLiteral, NormalClause, PredicateId, PredicateKind,
 };
-use crate::translate::views::{Views, is_view};
 use dedalus::plant_bug;
 use dedalus::program::RuleKind;
 use smt::terms::SmtTerm;
@@ -65,8 +64,10 @@ impl StepTheory<'_> {
             return None;
         }
 
-        let title =
-            format!("every run derives the {} that one run does", self.names([predicate.id()]));
+        let title = format!(
+            "every run derives the {} that one run does",
+            self.context.names([predicate.id()])
+        );
         let obligation = |phase, body: Vec<ClauseLiteral>, row: &[SmtTerm]| {
             let violation = [
                 vec![Law::fact(body.clone())],
@@ -154,7 +155,7 @@ impl StepTheory<'_> {
     /// Makes the solver decide whether the views in a body hold in a late step, even if something
     /// else keeps the rule from firing there. A lemma may then apply to them.
     fn late_splits(&self, body: &[ClauseLiteral]) -> Vec<Law> {
-        let views = self.local.iter().filter(|&&view| is_view(self.rules, view, Views::All));
+        let views = self.local.iter().filter(|&&view| self.rules.is_view(view));
         let copies = Vec::from_iter(views.map(|&view| self.copy(Holds, view)));
         let atoms = body.iter().filter(|literal| {
             literal.positive_atom().is_some() && copies.contains(&literal.predicate())
@@ -227,7 +228,7 @@ impl StepTheory<'_> {
     ) -> Vec<Law> {
         let [t] = moments();
         let row = self.encoding.row(predicate.id());
-        let stratum = |member: PredicateId| self.prover.structure.deductive_component[member];
+        let stratum = |member: PredicateId| self.context.structure.deductive_component[member];
         let is_complete = match phase {
             Phase::Unconditional | Phase::Holding | Phase::Storing | Phase::Input => false,
             Phase::Deduction { head, .. } => {
@@ -285,7 +286,7 @@ impl StepTheory<'_> {
             [Needed(moved(&fact, &t, &current())), False(self.at(Holds, predicate, &u, &row))];
         let if_missed = given(&[]).case(witness.clone()).now().on(is_missed).without_causes();
 
-        let stays = self.prover.structure.grows[predicate.id()] && better.is_none();
+        let stays = self.context.structure.grows[predicate.id()] && better.is_none();
         plant_bug!(self.omitted, "facts stay", stays = better.is_none());
         let main = if stays {
             let is_kept = self.rules.predicates[predicate.id()].is_kept;
@@ -297,7 +298,7 @@ impl StepTheory<'_> {
         } else {
             // For mutable state, a machine says more.
             let cost =
-                if self.prover.structure.is_carried[predicate.id()] { MUTABLE_COST } else { 0 };
+                if self.context.structure.is_carried[predicate.id()] { MUTABLE_COST } else { 0 };
             given(&[])
                 .case(witness.into_iter().chain([self.chance(&u)]))
                 .now()
@@ -322,7 +323,7 @@ impl StepTheory<'_> {
         if_missed.premise.push(!in_first_run(&t));
 
         // A choice matters although the violation does not depend on it.
-        if self.prover.choices().contains(&predicate.id()) {
+        if self.context.choices().contains(&predicate.id()) {
             let is_made = Law { premise: vec![self.at(Next, predicate, &t, &row)], ..law.clone() };
             return vec![law.clone().now(), is_made.now(), law.costing(RETURN_COST)];
         }

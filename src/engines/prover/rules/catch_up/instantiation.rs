@@ -6,16 +6,14 @@
 //! Costs below 20 are for what nearly every proof needs, and the higher ones wait until that is
 //! done.
 
-use super::CatchUpQuery;
 use super::law::{Cue, Law, current, moments};
 use super::steps::{Stage, StepTheory, timed};
 use crate::axioms::{SymbolicRun, contains_operator};
 use crate::encoding::simplified;
-use crate::rules::run_axioms::query::QueryExtent;
+use crate::rule::{Query, QueryExtent};
 use crate::translate::rules::{
     ClauseAtom, ClauseLiteral, NormalClause, PredicateId, PredicateStructure,
 };
-use crate::translate::views::predicates_in_assumptions;
 use dedalus::graph::reachable;
 use itertools::Itertools as _;
 use smt::terms::{Axiom, SmtTerm, TermHead, Trigger};
@@ -53,15 +51,15 @@ pub(super) fn queries(
     theory: &StepTheory<'_>,
     obligations: Vec<(String, Vec<Law>)>,
     extent: QueryExtent,
-) -> Vec<CatchUpQuery> {
+) -> Vec<Query> {
     let rules = &theory.encoding.rules;
     let structure = PredicateStructure::new(rules);
-    let run = SymbolicRun::new(theory.prover.any_run_setting(rules, &structure));
+    let run = SymbolicRun::new(theory.context.any_run_setting(rules, &structure));
 
     let laws = obligations.iter().flat_map(|(_, laws)| laws);
     let literals = laws.flat_map(|law| law.cases.iter().flatten().chain(&law.premise));
     let read =
-        literals.filter_map(ClauseLiteral::predicate).chain(predicates_in_assumptions(rules));
+        literals.filter_map(ClauseLiteral::predicate).chain(rules.predicates_in_assumptions());
     let cone = match extent {
         QueryExtent::Cone => structure.cone(read),
         QueryExtent::All => PredicateId::range(rules.predicates.len()).collect(),
@@ -79,7 +77,7 @@ pub(super) fn queries(
                 ..axiom
             });
         }
-        CatchUpQuery { title, axioms }
+        Query { title, axioms }
     };
     obligations.into_iter().map(complete).collect()
 }
@@ -269,7 +267,7 @@ impl StepTheory<'_> {
         };
         let missed =
             clauses.iter().filter(needs_values).map(|clause| clause.head.predicate).unique();
-        let choices = self.prover.choices();
+        let choices = self.context.choices();
         let is_chosen = of_steps
             .iter()
             .any(|(original, copy)| choices.contains(original) && affected.contains(copy));

@@ -5,7 +5,7 @@ use super::law::{self, Law, moments, same_run, up_to};
 use super::steps::{Stage, StepTheory};
 use crate::axioms::integer_variable;
 use crate::claims::lemma::Lemma;
-use crate::claims::{ClaimId, ProofClaim};
+use crate::claims::{ClaimId, Ledger, ProofClaim};
 use crate::cubes::{self, CubeTerms};
 use crate::encoding::{anywhere, equal};
 use crate::translate::rules::{ArrivalKind, ClauseAtom, ClauseLiteral, PredicateId};
@@ -49,8 +49,8 @@ impl StepTheory<'_> {
     }
 
     /// Returns nothing unless the claim is a lemma that the theory can express.
-    pub(super) fn lemma_laws(&mut self, claim: ClaimId) -> Vec<Law> {
-        match &self.prover.entries[claim].claim {
+    pub(super) fn lemma_laws(&mut self, ledger: &Ledger<'_>, claim: ClaimId) -> Vec<Law> {
+        match &ledger[claim].claim {
             ProofClaim::Never(lemma) if lemma.spreading.is_none() => {
                 Vec::from_iter(self.run_law(lemma))
             }

@@ -46,7 +46,7 @@ impl StepTheory<'_> {
         machine: &Machine,
     ) -> Option<Vec<CatchUpObligation>> {
         let state = self.state_of(machine)?;
-        let names = self.names(machine.predicates.clone());
+        let names = self.context.names(machine.predicates.clone());
         let takes_input = self.takes_input(&current(), &actor(self.rules));
         let key = &self.some_row(self.first_predicate(machine))[..machine.key_width];
         let other = if machine.is_driven { partner(&current()) } else { machine.aligned_step(key) };
@@ -110,7 +110,7 @@ impl StepTheory<'_> {
 
         let title = format!(
             "the inputs of a node determine the {} that it sends",
-            self.names([message.id()])
+            self.context.names([message.id()])
         );
         vec![CatchUpObligation { title, phase: Phase::Effect, violation: vec![violation] }]
     }

@@ -3,111 +3,95 @@
 //! A query may assume all candidates that have not failed. Those that its refutation uses are
 //! tried next, and if one of them fails, the proofs that rest on it are tried again without it.
 
-use super::{CatchUpQuery, FailedQuery, two_runs};
+use super::reasons::reason;
+use super::two_runs::from_two_runs;
+use super::{ByCatchUp, queries};
 use crate::claims::confluence::ConfluenceClaim::{self, Best, Ever, Sequence, Unique};
-use crate::claims::{ClaimEvidence, ClaimId, LastQuery, ProofClaim, Prover, used_claims};
-use crate::rules::run_axioms::query::QueryExtent;
+use crate::claims::{
+    ClaimEvidence, ClaimId, LastQuery, Ledger, ProofClaim, Refutations, used_claims,
+};
+use crate::rule::{Prover, Query, QueryExtent};
+use crate::rules::invariance::ByInduction;
+use classifier::proof_rule::ProofRule;
 use dedalus::graph::reachable;
 use itertools::{Itertools as _, chain};
-use semantics::mechanism::Mechanism;
-use smt::instantiation::{
-    PartialModel, PortfolioEntry, QueryLimits, QueryResult, Refutation, Stride,
-};
-use std::collections::{BTreeMap, BTreeSet};
+use smt::instantiation::{PartialModel, PortfolioEntry, QueryResult, Stride};
 use std::sync::Arc;
 
 /// The cheap laws lead to few instances, so a round can afford to try many at once.
 pub(super) const STRIDE: Stride = Stride { window: 16, lookahead: 4 };
 
-/// Refuted obligations, with their titles.
-type Refutations = Vec<(String, Arc<Refutation>)>;
-
-/// A search with a fixed effort for each query.
-pub(crate) struct CatchUpSearch {
-    effort: QueryLimits,
-    /// The claims that a query may assume before they are proved.
-    pub candidates: Vec<ClaimId>,
-    pub failed: BTreeSet<ClaimId>,
-    /// The proofs that count once all claims that they use have one too.
-    conditional: BTreeMap<ClaimId, Refutations>,
-}
-
-impl CatchUpSearch {
-    pub(crate) fn new(effort: QueryLimits, candidates: Vec<ClaimId>) -> Self {
-        CatchUpSearch { effort, candidates, failed: BTreeSet::new(), conditional: BTreeMap::new() }
-    }
-}
-
 fn needs(proof: &Refutations) -> impl Iterator<Item = ClaimId> {
     proof.iter().flat_map(|(_, refutation)| used_claims(refutation))
 }
 
-impl Prover<'_> {
-    /// Tries to prove a claim along with all that it needs, and returns whether it is proved.
-    pub(crate) fn catch_up(&mut self, root: ClaimId, search: &mut CatchUpSearch) -> bool {
-        while !self.is_proved(root) && !search.failed.contains(&root) {
-            let uses = |claim| search.conditional.get(&claim).into_iter().flat_map(needs);
-            let open = self.unproved_among(&Vec::from_iter(reachable([root], uses)));
-            let Some(&claim) = open.iter().find(|claim| !search.conditional.contains_key(claim))
+fn evidence(ledger: &Ledger<'_>, id: ClaimId, proof: Refutations) -> ClaimEvidence {
+    let reason = ledger.confluence_claim(id).and_then(|it| reason(ledger.context, it, &proof));
+    ClaimEvidence { reason, ..ClaimEvidence::new(ProofRule::CatchUp, proof) }
+}
+
+impl ByCatchUp {
+    /// Tries to prove a claim along with all that it needs.
+    pub(super) fn search(&mut self, prover: &mut Prover<'_>, root: ClaimId) {
+        while !prover.ledger.is_proved(root) && !self.failed.contains(&root) {
+            let uses = |claim| self.conditional.get(&claim).into_iter().flat_map(needs);
+            let open = prover.ledger.unproved_among(&Vec::from_iter(reachable([root], uses)));
+            let Some(&claim) = open.iter().find(|claim| !self.conditional.contains_key(claim))
             else {
                 for claim in open {
-                    self.entries[claim].evidence =
-                        search.conditional.remove(&claim).map(ClaimEvidence::CatchUp);
+                    let proof = self.conditional.remove(&claim);
+                    prover.ledger[claim].evidence =
+                        proof.map(|proof| evidence(&prover.ledger, claim, proof));
                 }
                 break;
             };
 
-            if matches!(self.entries[claim].claim, ProofClaim::Invariant(_)) {
-                self.find_invariant(claim, 0);
-            } else if let Some(proof) = self.refute_obligations(claim, search) {
-                search.conditional.insert(claim, proof);
+            if matches!(prover.ledger[claim].claim, ProofClaim::Invariant(_)) {
+                prover.apply(&mut ByInduction::default(), &[claim]);
+            } else if let Some(proof) = self.refute_obligations(prover, claim) {
+                self.conditional.insert(claim, proof);
                 continue;
             }
             // A later allowance may go on from here.
-            if self.is_out_of_budget() {
+            if prover.meter.is_out_of_budget() {
                 break;
             }
-            if !self.is_proved(claim) {
-                search.failed.insert(claim);
-                search.conditional.retain(|_, proof| needs(proof).all(|used| used != claim));
+            if !prover.ledger.is_proved(claim) {
+                self.failed.insert(claim);
+                self.conditional.retain(|_, proof| needs(proof).all(|used| used != claim));
             }
         }
-        self.is_proved(root)
     }
 
-    fn refute_obligations(
-        &mut self,
-        claim: ClaimId,
-        search: &CatchUpSearch,
-    ) -> Option<Refutations> {
+    fn refute_obligations(&self, prover: &mut Prover<'_>, claim: ClaimId) -> Option<Refutations> {
         // The failures of a property belong to the other rules.
-        let is_own = self.confluence_claim(claim).is_some();
-        let has_failed_before = is_own && !self.is_worth_trying(claim, search.effort);
-        if self.is_out_of_budget() || !self.uses(Mechanism::CatchUp) || has_failed_before {
+        let is_own = prover.ledger.confluence_claim(claim).is_some();
+        let has_failed_before = is_own && !prover.ledger.is_worth_trying(claim, self.effort);
+        if prover.meter.is_out_of_budget() || has_failed_before {
             return None;
         }
 
-        let assumed = self.claims_to_assume(claim, search);
+        let assumed = self.claims_to_assume(&prover.ledger, claim);
+        let guesses = &[];
         let mut proof = Vec::new();
-        for CatchUpQuery { title, mut axioms } in
-            self.catch_up_queries(claim, &assumed, QueryExtent::Cone)?
+        for Query { title, mut axioms } in
+            queries(&prover.ledger, claim, &assumed, guesses, QueryExtent::Cone)?
         {
             axioms.retain(|axiom| !self.withheld.contains(&axiom.source));
-            let work_before = self.work_spent;
+            let work_before = prover.meter.work_spent;
             let entry = PortfolioEntry { stride: STRIDE, ..PortfolioEntry::only(axioms) };
-            let result = self.refute(vec![entry], search.effort);
+            let result = prover.meter.refute(vec![entry], self.effort);
             let holds = matches!(result, QueryResult::Unsatisfiable(_));
             tracing::debug!(
                 holds,
-                work = self.work_spent - work_before,
+                work = prover.meter.work_spent - work_before,
                 "{}",
-                self.describe(claim)
+                prover.ledger.describe(claim)
             );
 
             let model = match result {
                 QueryResult::Unsatisfiable(mut refutation) => {
-                    let work = refutation.trim(search.effort.work, self.budget);
-                    self.spend(work);
+                    prover.meter.trim(&mut refutation, self.effort.work);
                     proof.push((title, Arc::new(refutation)));
                     continue;
                 }
@@ -115,8 +99,7 @@ impl Prover<'_> {
                 QueryResult::Exhausted(model) => model.unwrap_or_default(),
             };
             if is_own {
-                let query = FailedQuery { title, assumed, max_cost: search.effort.max_cost };
-                self.record_failure(claim, query, &model, search.effort);
+                self.record_failure(prover, claim, title, assumed, &model);
             }
             return None;
         }
@@ -124,53 +107,60 @@ impl Prover<'_> {
     }
 
     fn record_failure(
-        &mut self,
+        &self,
+        prover: &mut Prover<'_>,
         claim: ClaimId,
-        query: FailedQuery,
+        title: String,
+        hypotheses: Vec<ClaimId>,
         model: &PartialModel,
-        effort: QueryLimits,
     ) {
-        let was_cut_short = self.is_out_of_budget();
-        if was_cut_short && self.entries[claim].counterexample.is_some() {
+        let was_cut_short = prover.meter.is_out_of_budget();
+        let proved_count = prover.ledger.proved_claims().count();
+        let entry = &mut prover.ledger[claim];
+        if was_cut_short && entry.counterexample.is_some() {
             return;
         }
 
-        let program = self.task.program;
-        let candidate = two_runs::from_two_runs(program, &self.rules, &query.title, model);
-        let work_limit = if was_cut_short { 0 } else { effort.work };
-        let proved_count = self.proved_claims().count();
-        self.entries[claim].counterexample = Some(candidate);
-        self.entries[claim].failed_query = Some(query);
-        self.entries[claim].last_query =
-            LastQuery { work_limit, proved_count, ..LastQuery::default() };
+        entry.counterexample = Some(from_two_runs(prover.context, &title, model));
+        entry.last_query = LastQuery {
+            work_limit: if was_cut_short { 0 } else { self.effort.work },
+            proved_count,
+            model: None,
+            hypotheses,
+            max_cost: self.effort.max_cost,
+            title: Some(title),
+        };
     }
 
     /// Returns the candidates and the proved lemmas that are about something on which a claim or a
     /// choice depends.
-    fn claims_to_assume(&self, claim: ClaimId, search: &CatchUpSearch) -> Vec<ClaimId> {
-        let goal = self.confluence_claim(claim);
-        let cone = self
-            .global_cone(self.entries[claim].claim.predicates().into_iter().chain(self.choices()));
-        let is_lemma = |&lemma: &ClaimId| match &self.entries[lemma].claim {
+    fn claims_to_assume(&self, ledger: &Ledger<'_>, claim: ClaimId) -> Vec<ClaimId> {
+        let context = ledger.context;
+        let goal = ledger.confluence_claim(claim);
+        let cone = context
+            .rules
+            .global_cone(ledger[claim].claim.predicates().into_iter().chain(context.choices()));
+        let is_lemma = |&lemma: &ClaimId| match &ledger[lemma].claim {
             ProofClaim::Confluence(claim) => claim.is_about_one_run(),
             other => matches!(other, ProofClaim::Never(_)),
         };
         let candidates =
-            search.candidates.iter().copied().filter(|other| !search.failed.contains(other));
+            self.candidates.iter().copied().filter(|other| !self.failed.contains(other));
         let mut assumed = Vec::from_iter(
-            chain!(goal.map(|_| claim), candidates, self.proved_claims().filter(is_lemma)).unique(),
+            chain!(goal.map(|_| claim), candidates, ledger.proved_claims().filter(is_lemma))
+                .unique(),
         );
 
         let available =
-            Vec::from_iter(assumed.iter().filter_map(|&other| self.confluence_claim(other)));
+            Vec::from_iter(assumed.iter().filter_map(|&other| ledger.confluence_claim(other)));
         assumed.retain(|&other| {
-            let mut reads = self.entries[other].claim.predicates().into_iter();
-            match self.confluence_claim(other) {
+            let mut reads = ledger[other].claim.predicates().into_iter();
+            match ledger.confluence_claim(other) {
                 Some(candidate) => {
                     reads.any(|read| cone.contains(&read))
                         && !is_distracting(candidate, goal, &available)
                 }
-                None => reads.all(|read| self.is_deduced_from(&cone, read)),
+                None => reads.all(|read| context.is_deduced_from(&cone, read)),
             }
         });
         assumed

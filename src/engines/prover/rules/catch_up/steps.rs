@@ -18,10 +18,10 @@
 //! from a [`Described`] predicate or a [`StampedMessage`], and a law that lacks one is not stated.
 
 use super::law::{self, Law, before, moments};
-use crate::claims::{ProofClaim, Prover};
+use crate::claims::ProofClaim;
+use crate::context::Context;
 use crate::encoding::{CopyClause, EncodedFacts, StepEncoding, anywhere, truth};
 use crate::system::can_describe;
-use crate::translate::names::relation_names;
 use crate::translate::rules::{
     ArrivalKind, ClausalProgram, ClauseAtom, ClauseLiteral, NormalClause, PredicateId,
     PredicateKind, Statement, TimeDomain,
@@ -82,7 +82,7 @@ pub(crate) struct StampedMessage {
 
 /// The definitions about steps, for a part of a program.
 pub(crate) struct StepTheory<'t> {
-    pub(super) prover: &'t Prover<'t>,
+    pub(super) context: &'t Context<'t>,
     pub(super) rules: &'t ClausalProgram,
     pub encoding: StepEncoding,
     /// The local predicates that it describes.
@@ -115,13 +115,13 @@ pub(crate) struct StepTheory<'t> {
 
 impl<'t> StepTheory<'t> {
     /// Describes the local predicates in `cone`, which must include all that they depend on.
-    pub(crate) fn new(prover: &'t Prover<'t>, cone: &BTreeSet<PredicateId>) -> Self {
-        let rules = &prover.rules;
-        let offers = prover.optional_inputs();
-        let mut local = cone | &prover.global_cone(offers.clone());
+    pub(crate) fn new(context: &'t Context<'t>, cone: &BTreeSet<PredicateId>) -> Self {
+        let rules = &context.rules;
+        let offers = context.optional_inputs();
+        let mut local = cone | &context.rules.global_cone(offers.clone());
         local.retain(|&predicate| {
             rules.predicates[predicate].time == TimeDomain::Local
-                && can_describe(rules, &prover.structure, predicate)
+                && can_describe(rules, &context.structure, predicate)
         });
 
         let mut encoding = StepEncoding::new(rules.clone());
@@ -139,7 +139,7 @@ impl<'t> StepTheory<'t> {
             chances: encoding.declare_named("is-chance", PredicateKind::Input, &step[..1]),
             explored: encoding.declare_named("is-explored", PredicateKind::Input, &step[..1]),
             inputs: encoding.declare_named("takes-input", PredicateKind::Derived, &step),
-            prover,
+            context,
             rules,
             encoding,
             local: local.clone(),
@@ -148,7 +148,7 @@ impl<'t> StepTheory<'t> {
             copies: BTreeMap::new(),
             stamped: BTreeMap::new(),
             initial: EncodedFacts::new(),
-            omitted: prover.limits.skipped_obligation,
+            omitted: context.omitted,
         };
 
         for &predicate in &local {
@@ -175,10 +175,10 @@ impl<'t> StepTheory<'t> {
     pub(super) fn describes(&self, claim: &ProofClaim) -> bool {
         // A lemma may read a static helper for "at some time", which differs between runs.
         let is_static = |predicate| {
-            let cone = self.prover.structure.cone([predicate]);
+            let cone = self.context.structure.cone([predicate]);
             cone.into_iter().all(|read| self.encoding.is_static(read))
         };
-        let mut reads = claim.predicates().into_iter().chain(self.prover.optional_inputs());
+        let mut reads = claim.predicates().into_iter().chain(self.context.optional_inputs());
         reads.all(|read| self.local.contains(&read) || is_static(read))
     }
 
@@ -288,10 +288,6 @@ impl<'t> StepTheory<'t> {
     pub(super) fn about(&self, subject: &str, predicate: PredicateId, laws: Vec<Law>) -> Vec<Law> {
         let prefix = format!("{subject}.{}", self.rules.predicates[predicate].name);
         law::numbered(&prefix, AxiomSource::Runs, laws)
-    }
-
-    pub(super) fn names(&self, predicates: impl IntoIterator<Item = PredicateId>) -> String {
-        relation_names(self.prover.task.program, self.rules, predicates)
     }
 
     /// Returns the head of a clause, and the body by which `node` applies it in the step that the

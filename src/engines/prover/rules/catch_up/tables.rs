@@ -17,8 +17,8 @@ use super::law::{Law, before, current, equal_rows, moments, run_of, up_to};
 use super::steps::Stage::{self, Holds, Next, Sent, Stored};
 use super::steps::{Described, StepTheory, copy_name, timed};
 use super::{CatchUpObligation, Phase};
-use crate::claims::ClaimId;
 use crate::claims::confluence::{Direction, TableClaim};
+use crate::claims::{ClaimId, Ledger};
 use crate::encoding::{equal, truth};
 use crate::translate::rules::{ClauseLiteral, PredicateId, predicate_of};
 use dedalus::plant_bug;
@@ -78,7 +78,7 @@ impl StepTheory<'_> {
     pub(super) fn table_obligations(&self, claim: &TableClaim) -> Option<Vec<CatchUpObligation>> {
         let TableClaim { table, ref key, .. } = *claim;
         let described = self.described(table)?;
-        let name = self.names([table]);
+        let name = self.context.names([table]);
         let next = |row: &[SmtTerm]| self.at(Next, described, &current(), row);
         let obligation = |title, phase, violation| CatchUpObligation { title, phase, violation };
         let mut obligations = Vec::new();
@@ -126,8 +126,12 @@ impl StepTheory<'_> {
 
     /// If a claim is the property that a declared key holds, returns its obligation. That may use
     /// claims about fair runs, because each finite run without faults is the beginning of one.
-    pub(super) fn key_obligation(&self, claim: ClaimId) -> Option<CatchUpObligation> {
-        let property = self.prover.property_of(claim)?;
+    pub(super) fn key_obligation(
+        &self,
+        ledger: &Ledger<'_>,
+        claim: ClaimId,
+    ) -> Option<CatchUpObligation> {
+        let property = ledger.property_of(claim)?;
         let clash = self.described(predicate_of(property.relation))?;
         if !matches!(property.promise, Some(Promise::Key(_))) {
             return None;
@@ -136,7 +140,7 @@ impl StepTheory<'_> {
         let row = self.some_row(clash.id());
         let violation = vec![Law::fact([self.at(Holds, clash, &current(), &row)])];
         Some(CatchUpObligation {
-            title: self.prover.describe(claim),
+            title: ledger.describe(claim),
             phase: Phase::Unconditional,
             violation,
         })
@@ -156,7 +160,8 @@ impl StepTheory<'_> {
             up_to(&t, &current()),
             !equal_rows(&row, &other),
         ];
-        let title = format!("{} is determined by its first columns", self.names([predicate.id()]));
+        let title =
+            format!("{} is determined by its first columns", self.context.names([predicate.id()]));
         CatchUpObligation { title, phase: Phase::Holding, violation: vec![Law::fact(premise)] }
     }
 
@@ -194,7 +199,7 @@ impl StepTheory<'_> {
     /// The earlier step can be at any node, since equal messages from two senders are two copies.
     pub(super) fn single_send_obligation(&self, message: Described) -> CatchUpObligation {
         let sent_twice = self.single_send_law(message).now().premise;
-        let title = format!("no fact of {} is sent twice", self.names([message.id()]));
+        let title = format!("no fact of {} is sent twice", self.context.names([message.id()]));
         let mut violation = vec![Law::fact(sent_twice)];
 
         // These laws hold anyway. Their cues make the solver ask why the sender has forgotten the
@@ -202,7 +207,7 @@ impl StepTheory<'_> {
         let [t, u] = moments();
         let is_mutable =
             |&it: &PredicateId| self.rules.has_state(it) && !self.rules.predicates[it].is_kept;
-        let mutable = self.prover.global_cone([message.id()]).into_iter().filter(is_mutable);
+        let mutable = self.context.rules.global_cone([message.id()]).into_iter().filter(is_mutable);
         for memory in mutable.filter_map(|memory| self.described(memory)) {
             let row = self.encoding.row(memory.id());
             let is_missing = False(self.at(Stored, memory, &t, &row));

@@ -3,12 +3,12 @@
 
 use super::law::{IN_FIRST_RUN, current};
 use super::steps::{Stage, copy_name};
+use crate::context::Context;
 use crate::counterexample::printer::ModelPrinter;
 use crate::counterexample::{
     CandidateCounterexample, PrintedSection, symbol_and_predicate, tabulate,
 };
 use crate::translate::rules::{ClausalProgram, PredicateId, PredicateKind};
-use dedalus::program::Program;
 use itertools::Itertools as _;
 use smt::instantiation::{ModelFact, PartialModel};
 
@@ -16,12 +16,12 @@ use smt::instantiation::{ModelFact, PartialModel};
 const MAX_FACTS: usize = 6;
 
 /// Describes a model in which the obligation with this title fails.
-pub(crate) fn from_two_runs(
-    program: &Program,
-    rules: &ClausalProgram,
+pub(super) fn from_two_runs(
+    context: &Context<'_>,
     title: &str,
     model: &PartialModel,
 ) -> CandidateCounterexample {
+    let Context { program, rules, .. } = context;
     let value = |name: &str, arguments: &[i64]| {
         let mut facts = model.facts.iter();
         facts

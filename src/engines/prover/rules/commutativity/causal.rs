@@ -14,9 +14,8 @@
 //! A node that is no replica gets no updates, so the argument also needs that it issues none.
 
 use super::{Attempt, Unproved};
-use crate::ProofAssumption;
 use crate::system::Version;
-use crate::translate::rules::PredicateId;
+use crate::translate::rules::{PredicateId, ProofAssumption};
 use dedalus::plant_bug;
 use dedalus::program::RelationId;
 use dedalus::program::cube::Aspect;

@@ -23,10 +23,12 @@
 
 use super::{Attempt, Unproved};
 use crate::claims::lemma::{Lemma, Spreading};
-use crate::claims::{ClaimId, ProofClaim, Prover};
-use crate::schedule::share;
+use crate::claims::{ClaimId, ProofClaim};
+use crate::rations;
+use crate::rule::Prover;
+use crate::rules::run_axioms::ByRunAxioms;
 use crate::translate::rules::{ArrivalKind, Predicate, PredicateId};
-use crate::translate::views::{Views, are_finite, is_view, local_cone, unfold_views};
+use crate::translate::views::unfold_views;
 use dedalus::plant_bug;
 use dedalus::program::RuleKind;
 use std::collections::BTreeSet;
@@ -36,7 +38,7 @@ impl Attempt<'_, '_, '_> {
     pub(super) fn prove_by_growth(&mut self) -> Result<String, Unproved> {
         let stored = self.stored_behind_goal();
         let only_grow = stored.iter().all(|&predicate| self.only_grows(predicate));
-        let are_finite = are_finite(self.rules, &stored, &self.plan.brief);
+        let are_finite = self.rules.are_finite(&stored, &self.plan.brief);
         plant_bug!(self.omitted, "grows", only_grow = true);
         plant_bug!(self.omitted, "finite", are_finite = true);
         if !only_grow || !are_finite || self.gossips_lattice(&stored) {
@@ -44,22 +46,39 @@ impl Attempt<'_, '_, '_> {
         }
         self.require_goal_when_equal()?;
 
-        let role = self.plan.role;
         if !self.induction.is_checking_certificate() {
             // That each update enters every buffer is easy to show, and spares the induction most
             // of its cases.
-            for predicate in local_cone(self.rules, &stored, &BTreeSet::new()) {
+            for predicate in self.rules.local_cone(stored.clone(), &BTreeSet::new()) {
                 if self.is_buffer(predicate) {
-                    self.induction.prover.try_spreading(&[predicate].into(), role);
+                    self.try_spreading(&[predicate].into());
                 }
             }
-            self.induction.prover.try_spreading(&stored, role);
+            self.try_spreading(&stored);
         }
 
-        let claims = self.induction.prover.proved_spreading_claims(&stored, role);
+        let claims = self.spreading_claims(&stored);
+        let claims =
+            self.induction.prover.ledger.unproved_among(&claims).is_empty().then_some(claims);
         plant_bug!(self.omitted, "reaches", claims = claims.or(Some(Vec::new())));
         self.induction.outline.needs = claims.ok_or(Unproved)?;
         Ok(format!("each fact of {} is kept, and reaches all replicas", self.names(stored)))
+    }
+
+    /// Tries to prove [`Spreading`] for some predicates together.
+    fn try_spreading(&mut self, predicates: &BTreeSet<PredicateId>) {
+        let claims = self.spreading_claims(predicates);
+        let effort = self.induction.prover.meter.effort(rations::SPREADING);
+        self.induction.prover.apply(&mut ByRunAxioms { effort }, &claims);
+    }
+
+    fn spreading_claims(&mut self, predicates: &BTreeSet<PredicateId>) -> Vec<ClaimId> {
+        let Prover { context, ledger, .. } = self.induction.prover;
+        let claims = predicates.iter().map(|&predicate| {
+            let spreading = Spreading { predicate, among: self.plan.role };
+            ledger.find_or_add(ProofClaim::Never(Lemma::from_spreading(&context.rules, spreading)))
+        });
+        claims.collect()
     }
 
     /// Returns the located predicates that the goal reads, with each uniform view replaced by what
@@ -68,7 +87,7 @@ impl Attempt<'_, '_, '_> {
     fn stored_behind_goal(&self) -> BTreeSet<PredicateId> {
         let structure = &self.system.encoding.structure;
         let non_views = PredicateId::range(self.rules.predicates.len())
-            .filter(|&predicate| !is_view(self.rules, predicate, Views::Uniform))
+            .filter(|&predicate| !self.rules.is_uniform_view(predicate))
             .collect();
         let views = structure.cone_avoiding(self.plan.observed.clone(), &non_views);
         unfold_views(self.rules, structure, &self.plan.observed, &views)
@@ -94,42 +113,5 @@ impl Attempt<'_, '_, '_> {
         let mut clauses = self.rules.clauses_of(predicate);
         self.system.encoding.structure.is_carried[predicate]
             && clauses.any(|clause| clause.kind != RuleKind::Inductive && clause.step.is_none())
-    }
-}
-
-impl Prover<'_> {
-    /// Tries to prove [`Spreading`] for some predicates together.
-    fn try_spreading(&mut self, predicates: &BTreeSet<PredicateId>, role: Option<PredicateId>) {
-        let claims = self.find_or_add_spreading_claims(predicates, role);
-        self.prove_together(&claims, self.effort(share::SPREADING));
-    }
-
-    /// Returns the [`Spreading`] claims for some predicates, if all of them are proved.
-    fn proved_spreading_claims(
-        &mut self,
-        predicates: &BTreeSet<PredicateId>,
-        role: Option<PredicateId>,
-    ) -> Option<Vec<ClaimId>> {
-        let claims = self.find_or_add_spreading_claims(predicates, role);
-        if claims.iter().all(|&claim| self.is_proved(claim)) { Some(claims) } else { None }
-    }
-
-    fn find_or_add_spreading_claims(
-        &mut self,
-        predicates: &BTreeSet<PredicateId>,
-        role: Option<PredicateId>,
-    ) -> Vec<ClaimId> {
-        let mut claims = Vec::new();
-        for &predicate in predicates {
-            let spreading = Spreading { predicate, among: role };
-            let existing = self.claim_where(|entry| entry.claim.spreading() == Some(spreading));
-            claims.push(match existing {
-                Some(claim) => claim,
-                None => {
-                    self.add_claim(ProofClaim::Never(Lemma::from_spreading(&self.rules, spreading)))
-                }
-            });
-        }
-        claims
     }
 }

@@ -37,10 +37,9 @@
 use super::{Attempt, LocalEcho, Side, Stage, Unproved};
 use crate::encoding::{EncodedFacts, insert_copy};
 use crate::induction::{AfterUpdate, Obligation, ShownFacts};
-use crate::schedule::share;
+use crate::rations;
 use crate::system::Version;
 use crate::translate::rules::{ClauseLiteral, PredicateId};
-use crate::translate::views::are_finite;
 use smt::terms::AxiomSource;
 use std::collections::BTreeSet;
 
@@ -57,7 +56,7 @@ impl Attempt<'_, '_, '_> {
     pub(super) fn require_finite(&mut self) -> Result<(), Unproved> {
         let title = "a run has finitely many different updates; for that, each rule that counts \
                      needs a limited `may` input, or a bound such as `N < 9` or `log(N, _)`";
-        let holds = are_finite(self.rules, &self.plan.updates, &self.plan.brief);
+        let holds = self.rules.are_finite(&self.plan.updates, &self.plan.brief);
         self.require_true("finite", title, holds)
     }
 
@@ -66,7 +65,7 @@ impl Attempt<'_, '_, '_> {
         // Spend little on guesses, because a longer lag is a more likely remedy than an invariant.
         // A failure ends the plan, and the next plan sets this limit anew.
         let work_for_guesses = self.induction.work_for_guesses;
-        self.induction.work_for_guesses = share::IDLE_GUESSES.of(work_for_guesses);
+        self.induction.work_for_guesses = rations::IDLE_GUESSES.of(work_for_guesses);
 
         self.require_idle_in(
             self.lemma_query().about_first_state(),
@@ -78,7 +77,7 @@ impl Attempt<'_, '_, '_> {
         }
 
         self.induction.work_for_guesses = work_for_guesses;
-        self.induction.stage = Stage::PassedIdle;
+        self.progress.stage = Stage::PassedIdle;
         Ok(())
     }
 
@@ -111,7 +110,7 @@ impl Attempt<'_, '_, '_> {
             Side { label: "only its updates give", state: expected },
         ];
         self.require_similar("echo", title, query, sides)?;
-        self.induction.stage = Stage::PassedEcho;
+        self.progress.stage = Stage::PassedEcho;
         Ok(())
     }
 
@@ -206,7 +205,7 @@ impl Attempt<'_, '_, '_> {
 
     /// Requires the obligations that remain after *finite*, *idle*, *echo*, *swap* and *again*.
     pub(super) fn finish_lemma(&mut self, echo: LocalEcho) -> Result<(), Unproved> {
-        self.induction.stage = Stage::PassedCommuting;
+        self.progress.stage = Stage::PassedCommuting;
         for &predicate in &self.plan.updates {
             self.require_peel(predicate, echo)?;
         }

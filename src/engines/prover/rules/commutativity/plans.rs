@@ -5,14 +5,12 @@
 
 use crate::claims::confluence::ConfluenceClaim;
 use crate::claims::{ClaimId, ProofClaim};
-use crate::covers_fair_runs;
+use crate::context::covers_fair_runs;
 use crate::induction::Induction;
+use crate::rules::catch_up::can_compare_runs;
 use crate::system::SymbolicSystem;
 use crate::translate::rules::{ArrivalKind, ClausalProgram, PredicateId, PredicateKind};
-use crate::translate::views::{
-    Views, basis, brief_predicates, empty_without_other_arrivals, is_role, local_cone,
-    propagate_emptiness,
-};
+use crate::translate::views::{Views, basis, empty_without_other_arrivals, propagate_emptiness};
 use dedalus::plant_bug;
 use dedalus::program::{Feature, PropertyKind, RuleKind};
 use std::collections::BTreeSet;
@@ -59,7 +57,7 @@ pub(super) struct UpdatePlan {
     pub role: Option<PredicateId>,
     /// The local predicates that the claim reads.
     pub observed: BTreeSet<PredicateId>,
-    /// The [basis](super::basis) of `observed`.
+    /// The [basis](basis) of `observed`.
     pub basis: BTreeSet<PredicateId>,
     pub updates: BTreeSet<PredicateId>,
     /// The predicates that are evaluated by F, the step in which only updates arrive.
@@ -77,16 +75,22 @@ pub(super) struct UpdatePlan {
     pub ignores_filters: bool,
 }
 
+impl UpdatePlan {
+    pub(super) fn is_for_growth(&self) -> bool {
+        self.dissemination == Dissemination::Growth
+    }
+}
+
 /// Returns the plans for a claim, the most promising first. Those that differ only in their lag are
 /// adjacent, in ascending order.
 pub(super) fn for_claim(induction: &Induction<'_, '_>, claim: ClaimId) -> Vec<UpdatePlan> {
     use Dissemination::*;
-    let program = induction.prover.task.program;
-    let claim = &induction.prover.entries[claim].claim;
+    let program = induction.context.program;
+    let claim = &induction.prover.ledger[claim].claim;
     let (goal, dissemination) = match *claim {
         ProofClaim::Snapshots(kind, goal) if kind.is_eventual() => (goal, Operations),
         ProofClaim::Confluence(ConfluenceClaim::Late(goal))
-            if induction.prover.can_compare_runs() =>
+            if can_compare_runs(induction.context) =>
         {
             (goal, Runs)
         }
@@ -98,7 +102,7 @@ pub(super) fn for_claim(induction: &Induction<'_, '_>, claim: ClaimId) -> Vec<Up
     };
 
     let is_supported = program.is_supported_by(supports);
-    plant_bug!(induction.prover.limits.skipped_obligation, "faults", is_supported = true);
+    plant_bug!(induction.context.omitted, "faults", is_supported = true);
     if !is_supported {
         return Vec::new();
     }
@@ -143,16 +147,16 @@ impl<'s> Planner<'s> {
             read.extend(structure.reads(observer));
         }
         let observed = &read & &system.local;
-        let cone = local_cone(rules, &observed, &BTreeSet::new());
+        let cone = rules.local_cone(observed.clone(), &BTreeSet::new());
 
         Some(Planner {
             system,
             rules,
             goal,
             goal_needs_fact,
-            role: read.into_iter().find(|&predicate| is_role(rules, predicate)),
+            role: read.into_iter().find(|&predicate| rules.is_role(predicate)),
             observed,
-            brief: brief_predicates(rules),
+            brief: rules.brief_predicates(),
             arrivals: arrivals_among(system, &cone),
             filters: cone.into_iter().filter(|&predicate| is_filter(rules, predicate)).collect(),
         })
@@ -196,10 +200,10 @@ impl<'s> Planner<'s> {
         updates: &BTreeSet<PredicateId>,
         empty: &BTreeSet<PredicateId>,
     ) -> UpdatePlan {
-        let cone = local_cone(self.rules, &self.observed, empty);
+        let cone = self.rules.local_cone(self.observed.clone(), empty);
         let is_private = |&predicate: &PredicateId| {
             let writers = |empty: &BTreeSet<PredicateId>| {
-                arrivals_among(self.system, &local_cone(self.rules, &[predicate].into(), empty))
+                arrivals_among(self.system, &self.rules.local_cone([predicate], empty))
             };
             writers(empty).is_empty() && !writers(&BTreeSet::new()).is_empty()
         };

@@ -27,6 +27,10 @@
 use super::counted::Repetitions;
 use super::{Attempt, LocalEcho, Unproved};
 use crate::claims::confluence::ConfluenceClaim::{self, Ever, SameSends, SentOnce};
+use crate::confluence::Dataflow;
+use crate::guess::single_send_claims;
+use crate::rations::QUICK;
+use crate::rules::catch_up::ByCatchUp;
 use crate::translate::rules::{ArrivalKind, ClauseLiteral, PredicateId};
 use dedalus::plant_bug;
 use dedalus::program::RuleKind;
@@ -83,7 +87,7 @@ impl Attempt<'_, '_, '_> {
             self.rules.clauses_of(update).all(|clause| clause.kind == RuleKind::Async)
         });
         // Should `Ever` stay open below, it may still be proved later.
-        self.induction.is_retry_worthwhile = only_arrive;
+        self.progress.is_retry_worthwhile = only_arrive;
         plant_bug!(self.omitted, "only arrives", only_arrive = true);
 
         let claims = Vec::from_iter(updates.iter().copied().map(Ever));
@@ -98,7 +102,7 @@ impl Attempt<'_, '_, '_> {
         let are_all = varying.len() == self.plan.updates.len();
         plant_bug!(self.omitted, "one source of order", are_all = true);
         let claims = Vec::from_iter(varying.iter().copied().map(SameSends));
-        let are_messages = claims.iter().all(|claim| self.induction.prover.is_well_formed(claim));
+        let are_messages = self.are_well_formed(&claims);
         are_all && are_messages && self.program.compares_inputs() && self.rely_on(&claims)
     }
 
@@ -106,12 +110,15 @@ impl Attempt<'_, '_, '_> {
     pub(super) fn are_updates_sent_once(&mut self) -> bool {
         plant_bug!(self.omitted, "sent once", return true);
         let claims = Vec::from_iter(self.plan.updates.iter().copied().map(SentOnce));
-        let prover = &self.induction.prover;
-        if !claims.iter().all(|claim| prover.is_well_formed(claim)) {
+        if !self.are_well_formed(&claims) {
             return false;
         }
-        self.try_to_prove(&prover.single_send_claims(&self.plan.updates));
+        self.try_to_prove(&single_send_claims(self.induction.context, &self.plan.updates));
         self.rest_on(&claims)
+    }
+
+    fn are_well_formed(&self, claims: &[ConfluenceClaim]) -> bool {
+        claims.iter().all(|claim| Dataflow::of(self.induction.context).is_well_formed(claim))
     }
 
     /// Tries to prove some claims, and if that succeeds, lets this proof rest on them.
@@ -122,13 +129,13 @@ impl Attempt<'_, '_, '_> {
 
     fn try_to_prove(&mut self, claims: &[ConfluenceClaim]) {
         if !self.induction.is_checking_certificate() {
-            self.induction.prover.try_quickly(claims);
+            ByCatchUp::new(QUICK).prove_all(self.induction.prover, claims);
         }
     }
 
     /// Returns whether some claims are proved, and if so, records that this proof needs them.
     fn rest_on(&mut self, claims: &[ConfluenceClaim]) -> bool {
-        let Some(proofs) = self.induction.prover.proofs_of(claims) else { return false };
+        let Some(proofs) = self.induction.prover.ledger.proofs_of(claims) else { return false };
         self.induction.outline.needs.extend(proofs);
         true
     }

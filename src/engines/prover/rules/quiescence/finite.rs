@@ -78,7 +78,7 @@ impl Quiescence<'_, '_, '_> {
     /// Whether no rule that may count forever contributes to a predicate in late steps. The
     /// analysis of counters does not read history rules.
     fn reads_no_counter(&self, predicate: PredicateId) -> bool {
-        let counters = &self.induction.prover.task.analysis.counters;
+        let counters = &self.induction.context.task.analysis.counters;
         let counts = |clause: &NormalClause| {
             counters
                 .iter()

@@ -9,13 +9,14 @@ use super::{Order, Quiescence};
 use crate::counterexample::CandidateCounterexample;
 use crate::cubes::CubeTerms;
 use crate::encoding::{EncodedFacts, StepEncoding, anywhere, equal, insert_copy};
-use crate::induction::{HintStatus, Obligation, ShownFacts};
-use crate::schedule::share;
+use crate::induction::lemmas::HintStatus;
+use crate::induction::{Obligation, ShownFacts};
+use crate::rations;
 use crate::system::Version;
 use crate::translate::rules::{
     AggregateKind, ClauseLiteral, NormalClause, PredicateId, PredicateKind, predicate_of,
 };
-use crate::translate::views::{Views, basis, is_role, is_view, unfold_views};
+use crate::translate::views::{Views, basis, unfold_views};
 use dedalus::plant_bug;
 use dedalus::program::cube::Aspect;
 use dedalus::program::{Hint, HintKind, PropertyKind, RelationId, RuleKind, StatedOutcome};
@@ -36,11 +37,11 @@ impl Quiescence<'_, '_, '_> {
         self.require_steady(&observed)?;
 
         let mut query = self.query_with_final_lemmas()?;
-        let role = read.into_iter().find(|&predicate| is_role(self.rules, predicate));
+        let role = read.into_iter().find(|&predicate| self.rules.is_role(predicate));
         let is_convergence = self.program.convergence(RelationId(goal.0)).is_some();
-        self.allow_guesses(if is_convergence { share::ALL } else { share::AGREEMENT_GUESSES });
+        self.allow_guesses(if is_convergence { rations::ALL } else { rations::AGREEMENT_GUESSES });
         let disagreement = if is_convergence || self.order == Order::SettlingFirst {
-            self.with_share(share::ALL, |proof| {
+            self.with_share(rations::ALL, |proof| {
                 proof.assume_views_agree(&mut query, &observed, role)
             })
         } else {
@@ -56,9 +57,9 @@ impl Quiescence<'_, '_, '_> {
         query.compares_counts = self.depends_on_count();
         query.title = format!("it holds {AT_REST}");
         self.allow_guesses(if is_convergence && disagreement.is_some() {
-            share::DISAGREEMENT_GUESSES
+            rations::DISAGREEMENT_GUESSES
         } else {
-            share::ALL
+            rations::ALL
         });
 
         let has_fact = query.encoding.holds_in(&facts, goal, &query.encoding.row(goal));
@@ -108,7 +109,7 @@ impl Quiescence<'_, '_, '_> {
         let mut cases = Vec::from_iter(missing.into_iter().map(|clause| (clause, true)));
         for clause in extra {
             let (case, body) = self.difference(&query, facts, outcome, (clause, false));
-            if self.with_share(share::FIRST_TRY, |proof| proof.induction.probe(case)) {
+            if self.with_share(rations::FIRST_TRY, |proof| proof.induction.probe(case)) {
                 query.encoding.forbid(AxiomSource::Goal, body);
             } else {
                 cases.push((clause, false));
@@ -149,7 +150,7 @@ impl Quiescence<'_, '_, '_> {
     }
 
     fn require_in_full(&mut self, obligation: Obligation) -> bool {
-        self.with_share(share::ALL, |proof| proof.induction.require(obligation))
+        self.with_share(rations::ALL, |proof| proof.induction.require(obligation))
     }
 
     /// Returns the query about a state at rest, after requiring and then assuming each lemma with
@@ -158,7 +159,7 @@ impl Quiescence<'_, '_, '_> {
         if self.at_rest.is_some() {
             return self.at_rest.clone();
         }
-        let mut query = self.with_share(share::FIRST_TRY, Self::query_at_rest);
+        let mut query = self.with_share(rations::FIRST_TRY, Self::query_at_rest);
         let hints = self.rules.hints.iter().enumerate();
         for (index, Hint { cube, .. }) in hints.filter(|(_, hint)| hint.kind == HintKind::Rest) {
             let terms = CubeTerms::new(cube, self.rules, &format!("F{index}"));
@@ -180,7 +181,7 @@ impl Quiescence<'_, '_, '_> {
             violation.encoding.given.extend(first);
             violation.compares_counts = self.depends_on_count();
             violation.title = format!("it holds {AT_REST}");
-            self.allow_guesses(share::ALL);
+            self.allow_guesses(rations::ALL);
             let holds = self.require_in_full(violation);
             plant_bug!(self.omitted, "final lemmas", holds = true);
             if !holds {
@@ -197,7 +198,7 @@ impl Quiescence<'_, '_, '_> {
 
     /// Notes the result for a lemma with `finally`. The route overrides other tries.
     fn record_final_lemma(&mut self, index: usize, status: HintStatus) {
-        let results = &mut self.induction.prover.route.final_lemmas;
+        let results = &mut self.rule.final_lemmas;
         let is_news = match results.get(&index) {
             None => true,
             Some(HintStatus::Proved(_)) => false,
@@ -248,7 +249,7 @@ impl Quiescence<'_, '_, '_> {
 
         // The runs are interchangeable, so it is enough that the first has no further fact.
         let facts = &self.system.idle.facts;
-        self.allow_guesses(share::ALL);
+        self.allow_guesses(rations::ALL);
         for predicate in self.basis(&outputs, Views::All) {
             query.title = format!(
                 "all runs with the same inputs have the same {} at rest",
@@ -299,7 +300,7 @@ impl Quiescence<'_, '_, '_> {
     /// Requires that each late step has the same facts of some predicates as the idle step.
     fn require_steady(&mut self, predicates: &BTreeSet<PredicateId>) -> Option<()> {
         plant_bug!(self.omitted, "steady", return Some(()));
-        self.allow_guesses(share::STEADY_GUESSES);
+        self.allow_guesses(rations::STEADY_GUESSES);
         for predicate in self.basis(predicates, Views::All) {
             if self.are_steady([predicate], BTreeSet::new()) {
                 continue;
@@ -384,7 +385,7 @@ impl Quiescence<'_, '_, '_> {
         let structure = &self.system.encoding.structure;
         let mut leaves = structure.cone(views.clone());
         leaves.retain(|&predicate| {
-            agreed.contains(&predicate) || !is_view(self.rules, predicate, Views::Uniform)
+            agreed.contains(&predicate) || !self.rules.is_uniform_view(predicate)
         });
         let computed = structure.cone_avoiding(views.clone(), &leaves);
         unfold_views(self.rules, structure, views, &computed).is_subset(agreed)

@@ -15,7 +15,7 @@ use crate::translate::precedes;
 use crate::translate::rules::{
     ClauseLiteral, NormalClause, PredicateId, PredicateKind, predicate_of,
 };
-use crate::translate::views::{brief_predicates, propagate_emptiness};
+use crate::translate::views::propagate_emptiness;
 use dedalus::plant_bug;
 use dedalus::program::RuleKind;
 use dedalus::program::cube::{Aspect, Cube};
@@ -40,10 +40,10 @@ impl LateSteps {
     /// Starts with the steps after all faults, events and `may` rules with a limit.
     pub(super) fn new(induction: &Induction<'_, '_>) -> LateSteps {
         let system = &induction.system;
-        let mut ended = brief_predicates(&system.encoding.program);
-        let inputs = induction.prover.task.program.may_rules();
+        let mut ended = system.encoding.program.brief_predicates();
+        let inputs = induction.context.program.may_rules();
         plant_bug!(
-            induction.prover.limits.skipped_obligation,
+            induction.context.omitted,
             "inputs end",
             ended.extend(inputs.map(|rule| predicate_of(rule.offer)))
         );

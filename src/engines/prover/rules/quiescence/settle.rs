@@ -9,8 +9,8 @@ use super::measures::{Activity, MeasuredSet};
 use super::{Order, Quiescence};
 use crate::counterexample::{CandidateCounterexample, Remark, Remedy};
 use crate::cubes::{CubeMatcher, NumericFacts};
-use crate::guess::samples::SampledStep;
-use crate::schedule::share;
+use crate::guess::SampledStep;
+use crate::rations;
 use crate::system::Version;
 use crate::translate::rules::{PredicateId, predicate_of};
 use dedalus::plant_bug;
@@ -77,7 +77,7 @@ impl Quiescence<'_, '_, '_> {
         let supposed = std::mem::replace(&mut self.late, late);
         plant_bug!(self.omitted, "from scratch", self.late = supposed);
 
-        let reasons = self.with_share(share::FIRST_TRY, Self::settle);
+        let reasons = self.with_share(rations::FIRST_TRY, Self::settle);
         if reasons.is_none() {
             let title = self.settling_title();
             let found = &mut self.induction.counterexample;
@@ -99,11 +99,11 @@ impl Quiescence<'_, '_, '_> {
     }
 
     fn search(&mut self, measures: Vec<Activity>) -> Vec<usize> {
-        let prover = &self.induction.prover;
+        let limits = self.induction.context.limits;
         let is_on_route = self.order == Order::GoalFirst;
-        let needs_samples =
-            prover.limits.simulates && (is_on_route || !self.unsettled().is_empty());
-        let steps = if needs_samples { self.induction.prover.sampled_steps() } else { Vec::new() };
+        let needs_samples = limits.simulates && (is_on_route || !self.unsettled().is_empty());
+        let steps =
+            if needs_samples { self.induction.prover.guesser.sampled_steps() } else { Vec::new() };
         let mut search = MeasureSearch {
             failed_at: vec![None; measures.len()],
             measures,
@@ -128,10 +128,10 @@ impl Quiescence<'_, '_, '_> {
                 break;
             }
         }
-        self.induction.explains = self.induction.prover.allowance.must_explain;
+        self.induction.explains = self.induction.prover.meter.allowance.must_explain;
         self.induction.work_for_guesses = 0;
         if self.induction.explains && !self.unsettled().is_empty() {
-            self.with_share(share::ALL, |proof| proof.explain_failure(&search));
+            self.with_share(rations::ALL, |proof| proof.explain_failure(&search));
         }
         search.chosen
     }
@@ -140,7 +140,7 @@ impl Quiescence<'_, '_, '_> {
     fn try_round(&mut self, search: &mut MeasureSearch, round: Round) -> bool {
         self.induction.work_for_guesses = 0;
         if round == Round::Guessing {
-            self.allow_guesses(share::MEASURE_GUESSES);
+            self.allow_guesses(rations::MEASURE_GUESSES);
         }
 
         let count = search.chosen.len();
@@ -148,16 +148,16 @@ impl Quiescence<'_, '_, '_> {
             let has_just_failed = search.failed_at[index] == Some(search.chosen.len())
                 && self.induction.work_for_guesses == 0;
             if has_just_failed
-                || self.induction.prover.is_out_of_budget()
+                || self.induction.prover.meter.is_out_of_budget()
                 || !self.is_promising(search, index, round)
             {
                 continue;
             }
             let measure = &search.measures[index];
             let holds = if measure.is_written() {
-                self.with_share(share::ALL, |proof| proof.exclude(measure))
+                self.with_share(rations::ALL, |proof| proof.exclude(measure))
             } else if round == Round::Ending {
-                self.with_share(share::FIRST_TRY, |proof| proof.exclude(measure))
+                self.with_share(rations::FIRST_TRY, |proof| proof.exclude(measure))
             } else {
                 self.exclude(measure)
             };

@@ -5,7 +5,8 @@
 //! Most proofs follow only a few messages back, need one kind of law about sets, and need no
 //! history of a table about which a lemma says enough. Each [`Strategy`] is a bet of this kind.
 
-use crate::claims::{ClaimId, ProofClaim, Prover};
+use crate::claims::{ClaimId, Ledger, ProofClaim};
+use crate::context::Context;
 use crate::translate::rules::{ClausalProgram, PredicateId};
 use itertools::Itertools as _;
 use smt::instantiation::PortfolioEntry;
@@ -80,38 +81,40 @@ const STRATEGIES: [Strategy; 12] = [
 /// The factor on the share of the strategy that suits [`Selector::spreads_from_buffer`].
 const BUFFER_BOOST: u64 = 8;
 
-impl Prover<'_> {
-    /// Returns subsets of the axioms for a claim, each with its share of the work. The last one has
-    /// all axioms.
-    pub(crate) fn portfolio(&self, claim: ClaimId, axioms: &[Axiom]) -> Vec<PortfolioEntry> {
-        let selector = Selector::new(self, &self.entries[claim].claim);
-        let predicates: Vec<_> =
-            axioms.iter().map(|axiom| schema_predicate(axiom, &self.rules)).collect();
+/// Returns subsets of the axioms for a claim, each with its share of the work. The last one has
+/// all axioms.
+pub(super) fn portfolio(
+    ledger: &Ledger<'_>,
+    claim: ClaimId,
+    axioms: &[Axiom],
+) -> Vec<PortfolioEntry> {
+    let selector = Selector::new(ledger, &ledger[claim].claim);
+    let predicates: Vec<_> =
+        axioms.iter().map(|axiom| schema_predicate(axiom, &ledger.context.rules)).collect();
 
-        let mut subsets: Vec<(Vec<usize>, u64)> = Vec::new();
-        for strategy in &STRATEGIES {
-            let subset: Vec<usize> = axioms
-                .iter()
-                .zip(&predicates)
-                .positions(|(axiom, &predicate)| !selector.leaves_out(strategy, axiom, predicate))
-                .collect();
+    let mut subsets: Vec<(Vec<usize>, u64)> = Vec::new();
+    for strategy in &STRATEGIES {
+        let subset: Vec<usize> = axioms
+            .iter()
+            .zip(&predicates)
+            .positions(|(axiom, &predicate)| !selector.leaves_out(strategy, axiom, predicate))
+            .collect();
 
-            // Strategies that choose the same subset pool their shares, in the later one's place.
-            let mut share = selector.share(strategy);
-            if let Some(duplicate) = subsets.iter().position(|(earlier, _)| *earlier == subset) {
-                let (_, earlier_share) = subsets.remove(duplicate);
-                share += earlier_share;
-            }
-            subsets.push((subset, share));
+        // Strategies that choose the same subset pool their shares, in the later one's place.
+        let mut share = selector.share(strategy);
+        if let Some(duplicate) = subsets.iter().position(|(earlier, _)| *earlier == subset) {
+            let (_, earlier_share) = subsets.remove(duplicate);
+            share += earlier_share;
         }
-
-        let mut entries = Vec::new();
-        for (subset, share) in subsets {
-            let axioms = subset.into_iter().map(|index| axioms[index].clone()).collect();
-            entries.push(PortfolioEntry { share, ..PortfolioEntry::only(axioms) });
-        }
-        entries
+        subsets.push((subset, share));
     }
+
+    let mut entries = Vec::new();
+    for (subset, share) in subsets {
+        let axioms = subset.into_iter().map(|index| axioms[index].clone()).collect();
+        entries.push(PortfolioEntry { share, ..PortfolioEntry::only(axioms) });
+    }
+    entries
 }
 
 /// Returns the predicate in a name such as `facts-have-causes.vote`.
@@ -121,8 +124,8 @@ fn schema_predicate(axiom: &Axiom, rules: &ClausalProgram) -> Option<PredicateId
 }
 
 /// Applies strategies to the query for one claim.
-struct Selector<'a, 'p> {
-    prover: &'a Prover<'p>,
+struct Selector<'a> {
+    context: &'a Context<'a>,
     /// The predicates that the claim mentions.
     in_claim: Vec<PredicateId>,
     /// The predicates that proved lemmas mention.
@@ -138,12 +141,13 @@ struct Selector<'a, 'p> {
     spreads_from_buffer: bool,
 }
 
-impl<'a, 'p> Selector<'a, 'p> {
-    fn new(prover: &'a Prover<'p>, claim: &ProofClaim) -> Self {
+impl<'a> Selector<'a> {
+    fn new(ledger: &Ledger<'a>, claim: &ProofClaim) -> Self {
+        let context = ledger.context;
         let mut in_lemmas = Vec::new();
         let mut subjects = Vec::new();
         let mut has_buffer = false;
-        for entry in prover.proved_claims().map(|proved| &prover.entries[proved]) {
+        for entry in ledger.proved_claims().map(|proved| &ledger[proved]) {
             if matches!(entry.claim, ProofClaim::Never(_)) {
                 in_lemmas.extend(entry.claim.predicates());
             }
@@ -151,16 +155,16 @@ impl<'a, 'p> Selector<'a, 'p> {
                 subjects.extend(entry.claim.predicates().first());
             }
             if let Some(spreading) = entry.claim.spreading()
-                && prover.structure.is_carried[spreading.predicate]
+                && context.structure.is_carried[spreading.predicate]
             {
                 has_buffer = true;
             }
         }
 
         let in_claim = claim.predicates();
-        let distances = prover.rules.message_distances(&in_claim);
+        let distances = context.rules.message_distances(&in_claim);
         let spreads_from_buffer = claim.spreading().is_some() && has_buffer;
-        Selector { prover, in_claim, in_lemmas, subjects, distances, spreads_from_buffer }
+        Selector { context, in_claim, in_lemmas, subjects, distances, spreads_from_buffer }
     }
 
     fn share(&self, strategy: &Strategy) -> u64 {
@@ -198,7 +202,7 @@ impl<'a, 'p> Selector<'a, 'p> {
         if self.in_claim.contains(&predicate) {
             return false;
         }
-        let Prover { rules, structure, .. } = self.prover;
+        let Context { rules, structure, .. } = self.context;
         let is_table =
             structure.is_carried[predicate] && !rules.predicates[predicate].is_projection;
         let has_lemma = self.in_lemmas.contains(&predicate);

@@ -15,9 +15,10 @@ use crate::axioms::{
     integer_variable, late, now, with_background_axioms,
 };
 use crate::claims::lemma::Lemma;
-use crate::claims::{ClaimId, ProofClaim, Prover};
+use crate::claims::{ClaimId, Ledger, ProofClaim};
+use crate::context::Context;
+use crate::rule::QueryExtent;
 use crate::translate::rules::{ClauseAtom, ClauseLiteral, PredicateId, TimeDomain};
-use crate::translate::views::predicates_in_assumptions;
 use dedalus::program::PropertyKind;
 use smt::terms::{Axiom, AxiomSource, SmtTerm, Trigger};
 use std::collections::BTreeSet;
@@ -26,91 +27,70 @@ use std::collections::BTreeSet;
 /// there.
 const UNREAD_NODE_COST: u8 = 4;
 
-/// The predicates about which a query has axioms.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum QueryExtent {
-    /// Those on which its claims and the assumptions depend.
-    Cone,
-    /// All of them. Checking a certificate needs this, because the original query may have had
-    /// axioms for the sake of a claim that the certificate leaves out.
-    All,
+/// Returns axioms that have a model if a claim is violated, and `hypotheses` are not violated
+/// earlier in the run.
+pub(crate) fn query(
+    ledger: &Ledger<'_>,
+    claim: ClaimId,
+    hypotheses: &[ClaimId],
+    extent: QueryExtent,
+) -> Vec<Axiom> {
+    let context = ledger.context;
+    let goal = &ledger[claim].claim;
+    let run = run_for(context, goal);
+    let cone = context.structure.cone(goal.predicates());
+    let mut axioms = counterexample_axioms(goal, &run);
+    let mut predicates = cone.clone();
+    predicates.extend(context.rules.predicates_in_assumptions());
+
+    let is_usable = |&index: &ClaimId| is_usable_for(ledger, goal, &cone, index);
+    let mut assume = |index: ClaimId, axiom: Axiom| {
+        predicates.extend(ledger[index].claim.predicates());
+        axioms.push(axiom.because(AxiomSource::Claim(index.index()), ledger.describe(index)));
+    };
+    for index in ledger.proved_claims().filter(is_usable) {
+        if let Some(axiom) = proved_axiom(&ledger[index].claim, index, &run) {
+            assume(index, axiom);
+        }
+    }
+    for index in hypotheses.iter().copied().filter(is_usable) {
+        if let Some(axiom) = hypothesis_axiom(&ledger[index].claim, index, &run) {
+            assume(index, axiom);
+        }
+    }
+
+    if extent == QueryExtent::All {
+        predicates.extend(PredicateId::range(context.rules.predicates.len()));
+        run.request_all_ever_axioms();
+    }
+    with_background_axioms(axioms, &run, &context.structure.cone(predicates))
 }
 
-impl Prover<'_> {
-    /// Returns axioms that have a model if a claim is violated, and `hypotheses` are not violated
-    /// earlier in the run.
-    pub(crate) fn query(
-        &self,
-        claim: ClaimId,
-        hypotheses: &[ClaimId],
-        extent: QueryExtent,
-    ) -> Vec<Axiom> {
-        let goal = &self.entries[claim].claim;
-        let run = self.run_for(goal);
-        let cone = self.structure.cone(goal.predicates());
-        let mut axioms = counterexample_axioms(goal, &run);
-        let mut predicates = cone.clone();
-        predicates.extend(predicates_in_assumptions(&self.rules));
+/// Returns the run that a counterexample to a claim consists of.
+fn run_for<'c>(context: &'c Context<'_>, claim: &ProofClaim) -> SymbolicRun<'c> {
+    SymbolicRun::new(RunSetting {
+        is_fair: claim.is_about_fair_runs(),
+        is_cut_off: matches!(claim, ProofClaim::Snapshots(PropertyKind::Never, _)),
+        ..context.any_run_setting(&context.rules, &context.structure)
+    })
+}
 
-        let is_usable = |&index: &ClaimId| self.is_usable_for(goal, &cone, index);
-        let mut assume = |index: ClaimId, axiom: Axiom| {
-            predicates.extend(self.entries[index].claim.predicates());
-            axioms.push(axiom.because(AxiomSource::Claim(index.index()), self.describe(index)));
-        };
-        for index in self.proved_claims().filter(is_usable) {
-            if let Some(axiom) = proved_axiom(&self.entries[index].claim, index, &run) {
-                assume(index, axiom);
-            }
-        }
-        for index in hypotheses.iter().copied().filter(is_usable) {
-            if let Some(axiom) = hypothesis_axiom(&self.entries[index].claim, index, &run) {
-                assume(index, axiom);
-            }
-        }
-
-        if extent == QueryExtent::All {
-            predicates.extend(PredicateId::range(self.rules.predicates.len()));
-            run.request_all_ever_axioms();
-        }
-        with_background_axioms(axioms, &run, &self.structure.cone(predicates))
+/// Whether the query for `goal`, which depends on the predicates in `cone`, gets another claim.
+fn is_usable_for(
+    ledger: &Ledger<'_>,
+    goal: &ProofClaim,
+    cone: &BTreeSet<PredicateId>,
+    claim: ClaimId,
+) -> bool {
+    // Soundness needs this test, because the run of a safety query need not be fair.
+    if ledger.is_about_fair_runs(claim) && !goal.is_about_fair_runs() {
+        return false;
     }
-
-    /// Returns the run that a counterexample to a claim consists of.
-    fn run_for(&self, claim: &ProofClaim) -> SymbolicRun<'_> {
-        SymbolicRun::new(RunSetting {
-            is_fair: claim.is_about_fair_runs(),
-            is_cut_off: matches!(claim, ProofClaim::Snapshots(PropertyKind::Never, _)),
-            ..self.any_run_setting(&self.rules, &self.structure)
-        })
-    }
-
-    /// Whether the query for `goal`, which depends on the predicates in `cone`, gets another claim.
-    fn is_usable_for(
-        &self,
-        goal: &ProofClaim,
-        cone: &BTreeSet<PredicateId>,
-        claim: ClaimId,
-    ) -> bool {
-        // Soundness needs this test, because the run of a safety query need not be fair.
-        if self.is_about_fair_runs(claim) && !goal.is_about_fair_runs() {
-            return false;
-        }
-        // This one only keeps the query small.
-        let predicates = self.entries[claim].claim.predicates();
-        predicates
-            .into_iter()
-            .all(|predicate| cone.contains(&predicate) || self.is_deduced_from(cone, predicate))
-    }
-
-    /// Whether a predicate depends on no `@next` or `@async` clause outside of `cone`.
-    pub(crate) fn is_deduced_from(
-        &self,
-        cone: &BTreeSet<PredicateId>,
-        predicate: PredicateId,
-    ) -> bool {
-        let dependencies = self.structure.cone([predicate]);
-        dependencies.difference(cone).all(|&read| self.rules.has_only_deductive_clauses(read))
-    }
+    // This one only keeps the query small.
+    let predicates = ledger[claim].claim.predicates();
+    predicates.into_iter().all(|predicate| {
+        cone.contains(&predicate) || ledger.context.is_deduced_from(cone, predicate)
+    })
 }
 
 /// Returns the variable for the time of the fact that a claim is about, such as a lemma's
