@@ -2,6 +2,7 @@
 //! use which, how files are named and formatted, and that every test runs.
 
 mod code;
+mod prover;
 mod trust;
 
 use code::{code_of, without_tests};

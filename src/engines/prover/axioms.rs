@@ -19,8 +19,7 @@
 //! order of the run. This file has the vocabulary of such formulas. [`clauses`] writes the
 //! completion, [`schemas`] selects the schemas that are true of a predicate, and [`scope`] says
 //! what their symbols mean. [`snapshots`] covers observers, and [`values`] and
-//! [`maps`] cover data. The proof
-//! strategies that use the axioms are in [`safety`] and [`guess`].
+//! [`maps`] cover data. The rule that uses the axioms is [`crate::rules::run_axioms`].
 //!
 //! **Instantiation.** Triggers, costs and [`SmtTerm::asked`] only guide quantifier instantiation
 //! (`theories/README.md`). They can be ignored when checking that an axiom is true.
@@ -41,14 +40,13 @@ mod set_terms;
 pub(crate) mod snapshots;
 mod values;
 
-use crate::translate::rules::{
-    ClausalProgram, ClauseAtom, ClauseLiteral, PredicateId, PredicateKind, PredicateStructure,
-    TimeDomain,
+use crate::translate::{
+    ClausalProgram, ClauseAtom, ClauseLiteral, PredicateId, PredicateKind, PredicateSet,
+    PredicateStructure, TimeDomain, nullary,
 };
 use smt::terms::{Axiom, SmtTerm, Sort, TermHead, Theory, Trigger};
 use snapshots::SnapshotStep;
 use std::cell::RefCell;
-use std::collections::BTreeSet;
 
 /// The extra cost of looking at the causes of an atom that a body negates.
 pub(crate) const NEGATION_COST: u8 = 4;
@@ -70,12 +68,13 @@ pub(crate) struct RunSetting<'s> {
 /// Builds formulas about an unknown run, and then the [axioms](Self::axioms) that these need.
 pub(crate) struct SymbolicRun<'s> {
     pub setting: RunSetting<'s>,
+    rules: &'s ClausalProgram,
 
     /// The predicates that were passed to [`Self::ever`], and so need the axioms about it.
-    used_in_ever: RefCell<BTreeSet<PredicateId>>,
+    used_in_ever: RefCell<PredicateSet>,
     /// The predicates that were passed to [`Self::snapshot_shows`], and so need the axioms about
     /// snapshots.
-    used_in_snapshot: RefCell<BTreeSet<PredicateId>>,
+    used_in_snapshot: RefCell<PredicateSet>,
 }
 
 /// Returns a variable of the sort `Int`.
@@ -86,13 +85,13 @@ pub(crate) fn integer_variable(name: &str) -> SmtTerm {
 /// Returns the constant for a *late* step. The axioms about fair runs are true if it is any large
 /// enough number, so what follows for this step is true from some step on.
 pub(crate) fn late() -> SmtTerm {
-    SmtTerm::apply("late", Vec::new(), Sort::Int)
+    nullary("late", Sort::Int)
 }
 
 /// Returns the constant for the position of the counterexample. In an induction, this is the
 /// earliest counterexample of the run.
 pub(crate) fn now() -> SmtTerm {
-    SmtTerm::apply("now", Vec::new(), Sort::Int)
+    nullary("now", Sort::Int)
 }
 
 /// When the atoms of a body must hold.
@@ -125,22 +124,25 @@ impl BodyFormula {
     pub(crate) fn implying(mut self, name: String, conclusion: SmtTerm) -> Option<Axiom> {
         // Matching cannot invert an operator, as a trigger such as `r(X + 1)` would require.
         self.triggers.retain(|trigger| !contains_operator(trigger.term()));
-        let mut bound = Vec::new();
-        for trigger in &self.triggers {
-            trigger.term().collect_free_variables(&mut bound);
-        }
+        let bound = self.bound_variables();
 
         let axiom = Axiom::new(name, self.triggers, SmtTerm::all(self.conjuncts), conclusion);
         let binds_all = axiom.variables().iter().all(|variable| bound.contains(variable));
         if binds_all { Some(axiom) } else { None }
     }
 
-    /// Whether each variable of a term occurs in a trigger.
-    fn binds_all_in(&self, term: &SmtTerm) -> bool {
+    /// Returns the variables of the triggers.
+    fn bound_variables(&self) -> Vec<SmtTerm> {
         let mut variables = Vec::new();
         for trigger in &self.triggers {
             trigger.term().collect_free_variables(&mut variables);
         }
+        variables
+    }
+
+    /// Whether each variable of a term occurs in a trigger.
+    fn binds_all_in(&self, term: &SmtTerm) -> bool {
+        let mut variables = self.bound_variables();
         let bound_count = variables.len();
         term.collect_free_variables(&mut variables);
         variables.len() == bound_count
@@ -167,6 +169,7 @@ pub(crate) fn contains_operator(term: &SmtTerm) -> bool {
 impl<'s> SymbolicRun<'s> {
     pub(crate) fn new(setting: RunSetting<'s>) -> Self {
         SymbolicRun {
+            rules: setting.rules,
             setting,
 
             used_in_ever: RefCell::default(),
@@ -182,7 +185,7 @@ impl<'s> SymbolicRun<'s> {
         arguments: Vec<SmtTerm>,
         result: Sort,
     ) -> SmtTerm {
-        let name = &self.setting.rules.predicates[predicate].name;
+        let name = &self.rules[predicate].name;
         SmtTerm::apply(format!("{symbol}.{name}"), arguments, result)
     }
 
@@ -199,7 +202,7 @@ impl<'s> SymbolicRun<'s> {
     /// Returns the formula that a fact holds at a time, which is a step for a local fact and a
     /// position for a global one. Static facts ignore the time.
     pub(crate) fn holds(&self, atom: &ClauseAtom, time: &SmtTerm) -> SmtTerm {
-        let predicate = &self.setting.rules.predicates[atom.predicate];
+        let predicate = &self.rules[atom.predicate];
         let arguments: Vec<SmtTerm> = match predicate.time {
             TimeDomain::Static => atom.arguments.clone(),
             TimeDomain::Local | TimeDomain::Global => {
@@ -214,7 +217,7 @@ impl<'s> SymbolicRun<'s> {
 
     /// Returns the formula that a fact holds at some time.
     pub(crate) fn ever(&self, atom: &ClauseAtom) -> SmtTerm {
-        if self.setting.rules.predicates[atom.predicate].time == TimeDomain::Static {
+        if self.rules[atom.predicate].is_static() {
             let any_time = late();
             return self.holds(atom, &any_time);
         }
@@ -225,8 +228,8 @@ impl<'s> SymbolicRun<'s> {
     /// Makes [`Self::axioms`] define [`Self::ever`] for all relations, even where no formula uses
     /// it.
     pub(crate) fn request_all_ever_axioms(&self) {
-        for (index, predicate) in PredicateId::enumerate(&self.setting.rules.predicates) {
-            if predicate.relation.is_some() && predicate.time != TimeDomain::Static {
+        for (index, predicate) in self.rules.declarations() {
+            if predicate.relation.is_some() && !predicate.is_static() {
                 self.used_in_ever.borrow_mut().insert(index);
             }
         }
@@ -239,7 +242,7 @@ impl<'s> SymbolicRun<'s> {
 
     /// Converts the time of a fact to a position in the run.
     pub(crate) fn position(&self, atom: &ClauseAtom, time: &SmtTerm) -> SmtTerm {
-        match self.setting.rules.predicates[atom.predicate].time {
+        match self.rules[atom.predicate].time {
             TimeDomain::Local => self.global("clock", [atom.location().clone(), time.clone()]),
             TimeDomain::Static | TimeDomain::Global => time.clone(),
         }
@@ -299,7 +302,7 @@ impl<'s> SymbolicRun<'s> {
     }
 
     fn holds_in_body(&self, atom: &ClauseAtom, time: BodyTime<'_>) -> SmtTerm {
-        match (time, self.setting.rules.predicates[atom.predicate].time) {
+        match (time, self.rules[atom.predicate].time) {
             (BodyTime::Ever, _) => self.ever(atom),
             (BodyTime::Snapshot(position), TimeDomain::Local) => {
                 self.snapshot_shows(atom, position)
@@ -325,7 +328,7 @@ impl<'s> SymbolicRun<'s> {
 pub(crate) fn with_background_axioms(
     mut axioms: Vec<Axiom>,
     run: &SymbolicRun<'_>,
-    cone: &BTreeSet<PredicateId>,
+    cone: &PredicateSet,
 ) -> Vec<Axiom> {
     axioms.extend(run.axioms(cone));
     if run.setting.is_fair {

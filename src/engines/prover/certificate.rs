@@ -18,15 +18,14 @@ pub mod version;
 
 pub use check::read;
 
-use crate::claims::confluence::ConfluenceClaim;
-use crate::claims::lemma::Lemma;
-use crate::claims::outline::Outline;
-use crate::claims::strengthen::{StrengthenedFrom, Strengthening};
-use crate::claims::{ClaimEntry, ClaimEvidence, ClaimId, Ledger, ProofClaim, RuleName};
+use crate::claims::{
+    ClaimEntry, ClaimEvidence, ClaimId, ConfluenceClaim, Ledger, Lemma, Outline, ProofClaim,
+    RuleName, StrengthenedFrom, Strengthening,
+};
 use crate::rule::Rule;
 use crate::rules;
 use crate::support::ProofBasis;
-use crate::translate::rules::PredicateId;
+use crate::translate::PredicateId;
 use classifier::proof_rule::ProofRule;
 use dedalus::program::cube::Cube;
 use serde::{Deserialize, Serialize};
@@ -112,7 +111,7 @@ enum Origin {
     Stronger(ClaimId, bool, usize),
     /// The lemma that forbids this body.
     Guess(Cube),
-    /// The predicate and the role of a [`Spreading`](crate::claims::lemma::Spreading).
+    /// The predicate and the role of a [`Spreading`](crate::claims::Spreading).
     Spreads(PredicateId, Option<PredicateId>),
     Invariant(Cube),
     Confluence(ConfluenceClaim),

@@ -4,34 +4,35 @@
 //! program, a guess, or a step toward confluence. A *hint* is a lemma of the program with a word
 //! such as `earlier` or `kept`, which only proofs read (semantics §1, *Lemmas*).
 //!
-//! [`lemma`], [`invariants`] and [`confluence`] have the kinds of claims, and [`strengthen`] derives
-//! further ones from a property. Rules pass their results to each other only through the ledger.
+//! [`lemma`], [`invariants`] and [`confluence`] have the kinds of claims, and [`strengthen`]
+//! derives further ones from a property. Rules pass their results to each other only through the
+//! ledger.
 
-pub(crate) mod confluence;
-pub(crate) mod invariants;
+mod confluence;
+mod invariants;
 pub(crate) mod lemma;
-pub(crate) mod outline;
-pub(crate) mod strengthen;
+mod outline;
+mod strengthen;
+
+pub(crate) use confluence::{ConfluenceClaim, Direction, Machine, TableClaim};
+pub(crate) use lemma::{Lemma, Spreading};
+pub(crate) use outline::{Outline, PartProof, Progress, ProofPart};
+pub(crate) use strengthen::{StrengthenedFrom, Strengthening};
 
 use crate::context::Context;
 use crate::counterexample::CandidateCounterexample;
-use crate::cubes;
-use crate::translate::rules::{ClausalProgram, ClauseLiteral, PredicateId, predicate_of};
+use crate::cubes::{self, Cube, RelationAspect};
+use crate::translate::{ClausalProgram, ClauseLiteral, PredicateId, PredicateSet, predicate_of};
 use classifier::proof_rule::ProofRule;
-use confluence::ConfluenceClaim;
 use dedalus::plant_bug;
-use dedalus::program::cube::{Cube, RelationAspect};
 use dedalus::program::{HintKind, Promise, Property, PropertyKind};
 use invariants::OrderedLemma;
 use itertools::Itertools as _;
-use lemma::{Lemma, Spreading};
-use outline::{Outline, Progress};
 use smt::instantiation::{PartialModel, QueryLimits, Refutation};
 use smt::terms::AxiomSource;
 use std::collections::BTreeMap;
 use std::ops::{Index, IndexMut};
 use std::sync::Arc;
-use strengthen::StrengthenedFrom;
 
 dedalus::define_id! {
     /// An index into the [`Ledger`].
@@ -70,7 +71,7 @@ impl ProofClaim {
         match property.kind {
             PropertyKind::Reachable => None,
             // Unlike a claim about snapshots, a lemma can serve as an induction hypothesis.
-            PropertyKind::Never if rules.predicates[predicate].has_first_step() => {
+            PropertyKind::Never if rules[predicate].has_first_step() => {
                 let any_fact = ClauseLiteral::Positive(rules.generic_atom(predicate, "X_"));
                 Some(ProofClaim::Never(Lemma::new(rules, vec![any_fact])))
             }
@@ -394,14 +395,17 @@ impl<'p> Ledger<'p> {
 
     /// Whether a claim depends on a count, a sum or a set of facts that change.
     pub(crate) fn depends_on_counting(&self, claim: ClaimId) -> bool {
-        let cone = self.context.structure.cone(self[claim].claim.predicates());
-        cone.iter().any(|&predicate| self.context.rules.is_counting(predicate))
+        self.cone(claim).into_iter().any(|predicate| self.context.rules.is_counting(predicate))
     }
 
     /// Whether a claim depends on state that is updated in place, as opposed to only growing.
     pub(crate) fn depends_on_mutable_state(&self, claim: ClaimId) -> bool {
-        let cone = self.context.structure.cone(self[claim].claim.predicates());
-        cone.iter().any(|&predicate| self.context.structure.is_carried[predicate])
+        self.cone(claim).into_iter().any(|predicate| self.context.structure.is_carried[predicate])
+    }
+
+    /// Returns the predicates on which a claim depends.
+    pub(crate) fn cone(&self, claim: ClaimId) -> PredicateSet {
+        self.context.structure.cone(self[claim].claim.predicates())
     }
 
     /// Whether a claim is open, and a query would have more work or more lemmas than its last one.
@@ -428,7 +432,7 @@ impl<'p> Ledger<'p> {
             return self.describe_forbidden(&self.context.rules.hints[hint].cube);
         }
 
-        let name = |predicate: PredicateId| &self.context.rules.predicates[predicate].name;
+        let name = |predicate: PredicateId| &self.context.rules[predicate].name;
         match entry.claim {
             ProofClaim::Invariant(ref cube) => self.describe_forbidden(cube),
             ProofClaim::Confluence(ref claim) => claim

@@ -2,9 +2,9 @@
 //! other.
 //!
 //! [Catch-up](crate::rules::catch_up) proves what two runs ever derive, and
-//! [commuting updates](crate::rules::commutativity) prove how a fold of messages ends. [`arguments`]
-//! passes their results to each other, and on to the outputs. [`crate::guess`] says which claims
-//! to make.
+//! [commuting updates](crate::rules::commutativity) prove how a fold of messages ends.
+//! [`arguments`] passes their results to each other, and on to the outputs. [`crate::guess`] says
+//! which claims to make.
 //!
 //! # Example
 //!
@@ -21,15 +21,14 @@
 pub(crate) mod arguments;
 
 use crate::axioms::contains_operator;
-use crate::claims::confluence::ConfluenceClaim::{self, *};
-use crate::claims::confluence::{Direction, Machine, TableClaim};
+use crate::claims::ConfluenceClaim::{self, *};
+use crate::claims::{Direction, Machine, TableClaim};
 use crate::context::Context;
-use crate::translate::rules::{
-    ArrivalKind, ClausalProgram, NormalClause, PredicateId, PredicateKind, PredicateStructure,
-    TimeDomain, predicate_of, with_location,
+use crate::translate::{
+    ClausalProgram, NormalClause, PredicateId, PredicateSet, PredicateStructure, predicate_of,
+    with_location,
 };
 use dedalus::graph::reachable;
-use dedalus::program::RuleKind;
 use itertools::{Itertools as _, iproduct};
 use smt::terms::Sort;
 use std::collections::BTreeSet;
@@ -49,18 +48,15 @@ impl<'c> Dataflow<'c> {
     /// Whether a claim, which may come from a certificate, has a meaning in this program.
     pub(crate) fn is_well_formed(&self, claim: &ConfluenceClaim) -> bool {
         let declaration = |predicate: &PredicateId| self.rules.predicates.get(predicate.index());
-        let local = |predicate| declaration(predicate).filter(|it| it.time == TimeDomain::Local);
+        let local = |predicate| declaration(predicate).filter(|it| it.is_local());
         match claim {
             Late(predicate) | Ultimate(predicate) => declaration(predicate).is_some(),
             Ever(predicate) => local(predicate).is_some(),
             Best(predicate, _) => {
                 local(predicate).is_some_and(|it| matches!(it.sorts[..], [_, .., Sort::Int]))
             }
-            SameSends(message) => {
-                local(message).is_some_and(|it| it.arrival == Some(ArrivalKind::Message))
-            }
-            SentOnce(message) => local(message)
-                .is_some_and(|it| it.arrival == Some(ArrivalKind::Message) && !it.is_part),
+            SameSends(message) => local(message).is_some_and(|it| it.is_message()),
+            SentOnce(message) => local(message).is_some_and(|it| it.is_message() && !it.is_part),
             Unique(predicate, width) => local(predicate).is_some_and(|it| *width < it.sorts.len()),
             Sequence(machine) => self.machines().contains(machine),
             Table(table) => self.table_claims().contains(table),
@@ -71,9 +67,9 @@ impl<'c> Dataflow<'c> {
     pub(crate) fn varying_predicates(&self) -> Vec<PredicateId> {
         let roots = self.context.output_predicates().into_iter().chain(self.context.choices());
         let cone = self.rules.global_cone(roots).into_iter().filter(|&predicate| {
-            let declaration = &self.rules.predicates[predicate];
-            declaration.time == TimeDomain::Local
-                && declaration.kind == PredicateKind::Derived
+            let declaration = &self.rules[predicate];
+            declaration.is_local()
+                && declaration.is_derived()
                 && !self.structure.is_deterministic[predicate]
         });
         cone.sorted_by_key(|&predicate| self.structure.component[predicate]).collect()
@@ -84,7 +80,7 @@ impl<'c> Dataflow<'c> {
     pub(crate) fn table_claims(&self) -> Vec<TableClaim> {
         let mut claims = Vec::new();
         for (table, key) in self.mutable_tables() {
-            let sorts = &self.rules.predicates[table].sorts;
+            let sorts = &self.rules[table].sorts;
             let ordered = (0..sorts.len())
                 .filter(|column| !key.contains(column) && sorts[*column] == Sort::Int);
             let progress = iproduct!(ordered, [Direction::Up, Direction::Down]).map(Some);
@@ -112,7 +108,7 @@ impl<'c> Dataflow<'c> {
             let mut values =
                 self.rules.clauses_of(table).filter_map(|clause| clause.head.arguments.last());
             if keys.is_empty() && values.any(contains_operator) {
-                keys.push((0..self.rules.predicates[table].sorts.len() - 1).collect());
+                keys.push((0..self.rules[table].sorts.len() - 1).collect());
             }
             tables.extend(keys.into_iter().filter(|key| !key.is_empty()).map(|key| (table, key)));
         }
@@ -146,16 +142,15 @@ impl<'c> Dataflow<'c> {
     }
 
     fn steers_itself(&self, predicate: PredicateId) -> bool {
-        let stores =
-            self.rules.clauses_of(predicate).filter(|clause| clause.kind == RuleKind::Inductive);
+        let stores = self.rules.clauses_of(predicate).filter(|clause| clause.is_inductive());
         let reads = stores.flat_map(NormalClause::body_predicates);
         self.rules.local_cone(reads, &BTreeSet::new()).contains(&predicate)
     }
 
     /// Whether some state is overwritten, or picks its next item by an aggregate. Inclusion is the
     /// better order for anything else.
-    fn is_sequential(&self, state: &BTreeSet<PredicateId>) -> bool {
-        let is_aggregate = |view: PredicateId| self.rules.predicates[view].members().is_some();
+    fn is_sequential(&self, state: &PredicateSet) -> bool {
+        let is_aggregate = |view: PredicateId| self.rules[view].members().is_some();
         let picks =
             |&view: &PredicateId| is_aggregate(view) && !self.sources([view]).is_disjoint(state);
         state.iter().any(|&member| !self.structure.grows[member])
@@ -164,7 +159,7 @@ impl<'c> Dataflow<'c> {
 
     /// Returns the number of leading columns that have the same class in all of some predicates,
     /// and belong to each declared key among them.
-    fn shared_key_width(&self, predicates: &BTreeSet<PredicateId>) -> usize {
+    fn shared_key_width(&self, predicates: &PredicateSet) -> usize {
         let keys = self
             .context
             .program
@@ -173,7 +168,7 @@ impl<'c> Dataflow<'c> {
             .filter(|key| predicates.contains(&predicate_of(key.relation)));
         let is_shared = |&column: &usize| {
             let mut classes =
-                predicates.iter().map(|&member| self.rules.predicates[member].classes.get(column));
+                predicates.iter().map(|&member| self.rules[member].classes.get(column));
             matches!(classes.all_equal_value(), Ok(Some(_)))
                 && keys.clone().all(|key| key.columns.contains(&(column - 1)))
         };
@@ -181,49 +176,43 @@ impl<'c> Dataflow<'c> {
     }
 
     /// Returns what the rules of a predicate read at its own node, with views unfolded.
-    pub(crate) fn local_sources(&self, predicate: PredicateId) -> BTreeSet<PredicateId> {
-        let local =
-            self.rules.clauses_of(predicate).filter(|clause| clause.kind != RuleKind::Async);
+    pub(crate) fn local_sources(&self, predicate: PredicateId) -> PredicateSet {
+        let local = self.rules.clauses_of(predicate).filter(|clause| !clause.is_async());
         self.sources(local.flat_map(NormalClause::body_predicates))
     }
 
     /// Whether a predicate takes in messages that are gone after the step in which they arrive.
     pub(crate) fn reads_messages(&self, predicate: PredicateId) -> bool {
         self.local_sources(predicate).into_iter().any(|source| {
-            self.rules.predicates[source].arrival == Some(ArrivalKind::Message)
+            self.rules[source].is_message()
                 && (source == predicate || !self.rules.has_state(source))
         })
     }
 
     /// Whether the facts of a predicate arrive, or are stored as something does.
     pub(crate) fn is_received(&self, predicate: PredicateId) -> bool {
-        self.rules.predicates[predicate].is_message_or_timer() || self.reads_messages(predicate)
+        self.rules[predicate].is_message_or_timer() || self.reads_messages(predicate)
     }
 
     /// Returns `roots` and the views through which their rules read.
     pub(crate) fn views_behind(
         &self,
         roots: impl IntoIterator<Item = PredicateId>,
-    ) -> BTreeSet<PredicateId> {
-        dedalus::graph::reachable(roots, |reader| {
+    ) -> PredicateSet {
+        reachable(roots, |reader| {
             let reads = self.structure.reads(reader).iter().copied();
             reads.filter(|&read| self.rules.is_view(read))
         })
     }
 
     /// Returns the predicates that change and are no views, from which a step computes `roots`.
-    pub(crate) fn sources(
-        &self,
-        roots: impl IntoIterator<Item = PredicateId>,
-    ) -> BTreeSet<PredicateId> {
+    pub(crate) fn sources(&self, roots: impl IntoIterator<Item = PredicateId>) -> PredicateSet {
         let is_view = |predicate: &PredicateId| self.rules.is_view(*predicate);
         let (views, mut sources): (BTreeSet<_>, BTreeSet<_>) = roots.into_iter().partition(is_view);
         sources.extend(
             self.views_behind(views).into_iter().flat_map(|view| self.structure.reads(view)),
         );
-        sources.retain(|source| {
-            !is_view(source) && self.rules.predicates[*source].time != TimeDomain::Static
-        });
+        sources.retain(|source| !is_view(source) && !self.rules[*source].is_static());
         sources
     }
 }

@@ -2,17 +2,15 @@
 
 use crate::axioms::RunSetting;
 use crate::rations::ProofLimits;
-use crate::translate::names::relation_names;
-use crate::translate::rules::{
-    ClausalProgram, PredicateId, PredicateStructure, ProofAssumption, predicate_of,
+use crate::translate::{
+    ClausalProgram, PredicateId, PredicateSet, PredicateStructure, ProofAssumption, predicate_of,
+    relation_names, translate,
 };
-use crate::translate::translate;
 use classifier::Analysis;
 use dedalus::program::{Feature, HintKind, Program};
 use semantics::budget::Budget;
 use semantics::mechanism::Mechanism;
 use smt::terms::Theory;
-use std::collections::BTreeSet;
 
 /// What to prove.
 #[derive(Debug, Clone, Copy)]
@@ -107,11 +105,7 @@ impl<'p> Context<'p> {
     }
 
     /// Whether a predicate depends on no `@next` or `@async` clause outside of `cone`.
-    pub(crate) fn is_deduced_from(
-        &self,
-        cone: &BTreeSet<PredicateId>,
-        predicate: PredicateId,
-    ) -> bool {
+    pub(crate) fn is_deduced_from(&self, cone: &PredicateSet, predicate: PredicateId) -> bool {
         let dependencies = self.structure.cone([predicate]);
         dependencies.difference(cone).all(|&read| self.rules.has_only_deductive_clauses(read))
     }

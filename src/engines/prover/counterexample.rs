@@ -11,7 +11,7 @@ pub(crate) mod printer;
 
 pub(crate) use causes::from_run;
 
-use crate::translate::rules::{ClausalProgram, PredicateId};
+use crate::translate::{ClausalProgram, PredicateId};
 use dedalus::program::RelationId;
 use smt::instantiation::ModelFact;
 

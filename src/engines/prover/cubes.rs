@@ -8,13 +8,13 @@ mod matching;
 mod print;
 mod terms;
 
+pub(crate) use dedalus::program::cube::{Aspect, Cube, Destructor, Operand, RelationAspect};
 pub(crate) use matching::{CubeMatcher, NumericFacts, NumericRow};
 pub(crate) use print::{is_writable, show, show_atom};
 pub(crate) use terms::{CubeTerms, destructuring, variable_columns};
 
-use crate::translate::rules::{ClausalProgram, TimeDomain, predicate_of, with_location};
-use dedalus::program::cube::Operand::{self, Variable};
-use dedalus::program::cube::{Aspect, Cube, Destructor, RelationAspect};
+use crate::translate::{ClausalProgram, predicate_of, with_location};
+use dedalus::program::cube::Operand::Variable;
 use dedalus::program::{Comparator, Program};
 use itertools::Itertools as _;
 use smt::terms::Sort;
@@ -33,7 +33,7 @@ pub(crate) fn tables(cube: &Cube) -> impl Iterator<Item = RelationAspect> {
 }
 
 /// Numbers the variables in the order in which they first occur.
-pub(crate) fn renumbered(mut cube: Cube) -> Cube {
+fn renumbered(mut cube: Cube) -> Cube {
     let mut numbers = BTreeMap::new();
     for variable in cube.variables_mut() {
         let next = numbers.len();
@@ -121,9 +121,8 @@ pub(crate) fn key_violations(program: &Program, rules: &ClausalProgram) -> Vec<C
 pub(crate) fn dead_facts(rules: &ClausalProgram) -> Vec<Cube> {
     let mut tables = Vec::new();
     for predicate in rules.dead_predicates() {
-        let declaration = &rules.predicates[predicate];
-        let stored =
-            if declaration.time == TimeDomain::Local { Aspect::Kept } else { Aspect::Plain };
+        let declaration = &rules[predicate];
+        let stored = if declaration.is_local() { Aspect::Kept } else { Aspect::Plain };
         tables.extend(rules.has_state(predicate).then_some((stored, predicate)));
         tables.extend(declaration.is_message_or_timer().then_some((Aspect::Flying, predicate)));
     }

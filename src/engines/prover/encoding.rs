@@ -22,12 +22,13 @@ mod step;
 
 pub(crate) use step::EncodedStep;
 
-use crate::translate::rules::{
-    ClausalProgram, ClauseAtom, ClauseLiteral, NormalClause, PredicateId, PredicateKind,
-    PredicateStructure, TimeDomain,
+use crate::translate::{
+    ClausalProgram, ClauseAtom, ClauseBody, ClauseLiteral, NormalClause, PredicateId,
+    PredicateKind, PredicateSet, PredicateStructure, TimeDomain, nullary,
 };
 use dedalus::program::RuleKind;
 use smt::terms::{AxiomSource, SmtTerm, Sort, TermHead};
+use std::borrow::Borrow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -40,7 +41,7 @@ pub(crate) type PredicateCopy = Option<PredicateId>;
 pub(crate) type EncodedFacts = BTreeMap<PredicateId, PredicateId>;
 
 /// A clause for a copy: the arguments of its head, and its body.
-pub(crate) type CopyClause = (Vec<SmtTerm>, Vec<ClauseLiteral>);
+pub(crate) type CopyClause = (Vec<SmtTerm>, ClauseBody);
 
 /// A query under construction. In a model of it, `given` has a match and nothing `forbidden` does.
 #[derive(Clone)]
@@ -53,9 +54,9 @@ pub(crate) struct StepEncoding {
     /// predicates of the program keep their numbers.
     pub rules: ClausalProgram,
     /// Bodies that have no match, each with the reason why this may be assumed.
-    pub forbidden: Vec<(AxiomSource, Vec<ClauseLiteral>)>,
+    pub forbidden: Vec<(AxiomSource, ClauseBody)>,
     /// A body that has a match.
-    pub given: Vec<ClauseLiteral>,
+    pub given: ClauseBody,
     /// Predicates that a counterexample should describe, even if the query does not read them.
     pub also_reported: Vec<PredicateId>,
     copies_by_definition: BTreeMap<(PredicateKind, Vec<CopyClause>), PredicateId>,
@@ -91,13 +92,17 @@ pub(crate) fn equal(left: &SmtTerm, right: &SmtTerm) -> ClauseLiteral {
     ClauseLiteral::Test(left.clone().equals(right.clone()))
 }
 
+pub(crate) fn equal_rows(left: &[SmtTerm], right: &[SmtTerm]) -> ClauseLiteral {
+    ClauseLiteral::Test(SmtTerm::equal_rows(left, right))
+}
+
 /// Returns the literal `true` or `false`.
 pub(crate) fn truth(value: bool) -> ClauseLiteral {
     ClauseLiteral::Test(SmtTerm::truth(value))
 }
 
 /// Returns a body without the literal `true`, or `None` if it has the literal `false`.
-pub(crate) fn simplified(mut body: Vec<ClauseLiteral>) -> Option<Vec<ClauseLiteral>> {
+pub(crate) fn simplified(mut body: ClauseBody) -> Option<ClauseBody> {
     if body.contains(&truth(false)) {
         return None;
     }
@@ -115,11 +120,10 @@ impl StepEncoding {
     /// an event now means "at some time", which is how assumptions read it.
     pub(crate) fn new(program: ClausalProgram) -> StepEncoding {
         let mut rules = program.clone();
-        let is_static =
-            |predicate: PredicateId| program.predicates[predicate].time == TimeDomain::Static;
+        let is_static = |predicate: PredicateId| program[predicate].is_static();
         rules.clauses.retain(|clause| is_static(clause.head.predicate));
         for predicate in &mut rules.predicates {
-            if predicate.time != TimeDomain::Static {
+            if !predicate.is_static() {
                 predicate.time = TimeDomain::Static;
                 predicate.kind = PredicateKind::Input;
                 predicate.is_kept = false;
@@ -142,12 +146,12 @@ impl StepEncoding {
 
     /// Whether a predicate of the program never changes, so that it needs no copies.
     pub(crate) fn is_static(&self, predicate: PredicateId) -> bool {
-        self.program.predicates[predicate].time == TimeDomain::Static
+        self.program[predicate].is_static()
     }
 
     /// Whether a predicate of the program records history.
     pub(crate) fn is_history(&self, predicate: PredicateId) -> bool {
-        let predicate = &self.program.predicates[predicate];
+        let predicate = &self.program[predicate];
         predicate.time == TimeDomain::Global && predicate.is_kept
     }
 
@@ -167,7 +171,7 @@ impl StepEncoding {
     /// Returns a new constant, about which nothing is known.
     pub(crate) fn fresh_constant(&mut self, sort: Sort) -> SmtTerm {
         self.constant_count += 1;
-        SmtTerm::apply(format!("some!{}", self.constant_count), Vec::new(), sort)
+        nullary(format!("some!{}", self.constant_count), sort)
     }
 
     /// Returns a new constant for each column of a row.
@@ -177,8 +181,16 @@ impl StepEncoding {
 
     /// Returns the literal that a copy has a row, which is `false` for an empty copy. The
     /// parameters of the copy are filled in if the row lacks them.
-    pub(crate) fn has(&self, copy: Option<&PredicateId>, row: &[SmtTerm]) -> ClauseLiteral {
-        let Some(&predicate) = copy else { return truth(false) };
+    pub(crate) fn has(
+        &self,
+        copy: Option<impl Borrow<PredicateId>>,
+        row: &[SmtTerm],
+    ) -> ClauseLiteral {
+        copy.map_or(truth(false), |predicate| self.atom(*predicate.borrow(), row))
+    }
+
+    /// Like [`Self::has`], for a copy that exists.
+    pub(crate) fn atom(&self, predicate: PredicateId, row: &[SmtTerm]) -> ClauseLiteral {
         let arguments = [&self.parameters_of(predicate, row.len()), row].concat();
         ClauseLiteral::Positive(ClauseAtom { predicate, arguments })
     }
@@ -192,14 +204,14 @@ impl StepEncoding {
         row: &[SmtTerm],
     ) -> ClauseLiteral {
         match state.get(&predicate) {
-            None if self.is_static(predicate) => self.has(Some(&predicate), row),
+            None if self.is_static(predicate) => self.atom(predicate, row),
             copy => self.has(copy, row),
         }
     }
 
     /// Returns the parameters of a copy whose original has `width` columns.
     fn parameters_of(&self, copy: PredicateId, width: usize) -> Vec<SmtTerm> {
-        let sorts = &self.rules.predicates[copy].sorts;
+        let sorts = &self.rules[copy].sorts;
         parameters(&sorts[..sorts.len() - width])
     }
 
@@ -207,7 +219,7 @@ impl StepEncoding {
     pub(crate) fn parameters_in(&self, body: &[ClauseLiteral]) -> Vec<SmtTerm> {
         let atoms = body.iter().filter_map(ClauseLiteral::atom);
         let of_atoms = atoms.map(|atom| {
-            let candidates = parameters(&self.rules.predicates[atom.predicate].sorts);
+            let candidates = parameters(&self.rules[atom.predicate].sorts);
             Vec::from_iter(
                 candidates.into_iter().filter(|parameter| atom.arguments.contains(parameter)),
             )
@@ -226,10 +238,27 @@ impl StepEncoding {
     }
 
     /// Assumes that a body has no match.
-    pub(crate) fn forbid(&mut self, source: AxiomSource, body: Vec<ClauseLiteral>) {
+    pub(crate) fn forbid(&mut self, source: AxiomSource, body: ClauseBody) {
         if let Some(body) = simplified(body) {
             self.forbidden.push((source, body));
         }
+    }
+
+    /// Says that a body has no match, as part of the description of a counterexample.
+    pub(crate) fn deny(&mut self, body: ClauseBody) {
+        self.forbid(AxiomSource::Goal, body);
+    }
+
+    /// Returns literals of which one is true if a node has one of the roles or is one of the
+    /// nodes.
+    pub(crate) fn is_among(
+        &self,
+        node: &SmtTerm,
+        roles: &[PredicateId],
+        nodes: &[SmtTerm],
+    ) -> ClauseBody {
+        let has_role = roles.iter().map(|role| self.has(Some(role), std::slice::from_ref(node)));
+        has_role.chain(nodes.iter().map(|named| equal(named, node))).collect()
     }
 
     /// Adds a predicate without clauses. It has the sorts of `row`, and is named after `original`.
@@ -240,7 +269,7 @@ impl StepEncoding {
         row: &[SmtTerm],
     ) -> PredicateId {
         let program = self.program.clone();
-        self.declare_named(&program.predicates[original].name, kind, row)
+        self.declare_named(&program[original].name, kind, row)
     }
 
     /// Like [`Self::declare`], with a name of its own.
@@ -302,7 +331,7 @@ impl StepEncoding {
         &mut self,
         original: PredicateId,
         row: &[SmtTerm],
-        bodies: [Vec<ClauseLiteral>; N],
+        bodies: [ClauseBody; N],
     ) -> PredicateCopy {
         self.define(original, PredicateKind::Derived, bodies.map(|body| (row.to_vec(), body)))
     }
@@ -312,7 +341,7 @@ impl StepEncoding {
         &mut self,
         original: PredicateId,
         row: &[SmtTerm],
-        body: Vec<ClauseLiteral>,
+        body: ClauseBody,
     ) -> PredicateCopy {
         self.union(original, row, [body])
     }
@@ -322,7 +351,7 @@ impl StepEncoding {
         &mut self,
         original: PredicateId,
         row: &[SmtTerm],
-        body: Vec<ClauseLiteral>,
+        body: ClauseBody,
     ) -> PredicateCopy {
         self.define(original, PredicateKind::Subset, [(row.to_vec(), body)])
     }
@@ -332,13 +361,13 @@ impl StepEncoding {
     pub(crate) fn project(
         &mut self,
         name: &str,
-        body: Vec<ClauseLiteral>,
+        body: ClauseBody,
         columns: &[SmtTerm],
     ) -> ClauseLiteral {
         let Some(body) = simplified(body) else { return truth(false) };
         let projection = self.declare_named(name, PredicateKind::Derived, columns);
         self.add_clause(projection, (columns.to_vec(), body));
-        self.has(Some(&projection), columns)
+        self.atom(projection, columns)
     }
 
     /// Returns the facts of some predicates that `left` has at the node of a guard, and `right`
@@ -348,7 +377,7 @@ impl StepEncoding {
         guard: &ClauseAtom,
         left: &EncodedFacts,
         right: &EncodedFacts,
-        predicates: &BTreeSet<PredicateId>,
+        predicates: &PredicateSet,
     ) -> EncodedFacts {
         let mut difference = EncodedFacts::new();
         for &predicate in predicates {
@@ -372,7 +401,7 @@ impl StepEncoding {
         state: &EncodedFacts,
         from: &SmtTerm,
         to: &SmtTerm,
-        predicates: &BTreeSet<PredicateId>,
+        predicates: &PredicateSet,
     ) -> EncodedFacts {
         let mut relocated = EncodedFacts::new();
         for &predicate in predicates {
@@ -390,7 +419,7 @@ impl StepEncoding {
             copies.map(|copy| (Vec::new(), vec![self.has(Some(copy), &self.row(*copy))])).collect();
         // The flag is no copy of anything, so it borrows the name of a built-in predicate.
         let flag = self.define(self.rules.step, PredicateKind::Derived, clauses);
-        self.has(flag.as_ref(), &[])
+        self.has(flag, &[])
     }
 
     /// Adds the same query about a second run of the same instance. Returns the number by which
@@ -419,8 +448,7 @@ impl StepEncoding {
         };
 
         let original = self.clone();
-        for (copy, predicate) in PredicateId::enumerate(&original.rules.predicates).skip(first_copy)
-        {
+        for (copy, predicate) in original.rules.declarations().skip(first_copy) {
             let kind = match predicate.kind {
                 PredicateKind::Aggregate(function, members) => {
                     PredicateKind::Aggregate(function, shifted(members))
@@ -451,7 +479,7 @@ impl StepEncoding {
 
     /// Returns the predicates that the query reads with negative polarity, so that a further fact
     /// of them could invalidate a counterexample.
-    pub(crate) fn negatively_read(&self) -> BTreeSet<PredicateId> {
+    pub(crate) fn negatively_read(&self) -> PredicateSet {
         let of_goal = self.forbidden.iter().filter(|(source, _)| *source == AxiomSource::Goal);
         self.negatively_read_with(of_goal.map(|(_, body)| &body[..]), Vec::new())
     }
@@ -462,7 +490,7 @@ impl StepEncoding {
         &self,
         forbidden: impl Iterator<Item = &'b [ClauseLiteral]>,
         exact: Vec<PredicateId>,
-    ) -> BTreeSet<PredicateId> {
+    ) -> PredicateSet {
         let mut stack = Vec::from_iter(occurrences(&self.given, Polarity::Positive));
         stack.extend(forbidden.flat_map(|body| occurrences(body, Polarity::Negative)));
         for predicate in exact {
@@ -474,7 +502,7 @@ impl StepEncoding {
             if !visited.insert((predicate, polarity)) {
                 continue;
             }
-            match self.rules.predicates[predicate].kind {
+            match self.rules[predicate].kind {
                 PredicateKind::Aggregate(_, members) => {
                     stack.extend([(members, Polarity::Positive), (members, Polarity::Negative)]);
                 }

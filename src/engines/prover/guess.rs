@@ -27,20 +27,19 @@ pub(crate) use samples::{SampleSet, SampledRuns, SampledStep, find_violation};
 pub use samples::{SimulatedViolation, refute_hints};
 pub(crate) use two_runs::{hypotheses, key_claims, single_send_claims};
 
-use crate::claims::confluence::ConfluenceClaim::{self, Ever, Sequence, Table, Unique};
-use crate::claims::confluence::{Direction, TableClaim};
+use crate::claims::ConfluenceClaim::{self, Ever, Sequence, Table, Unique};
+use crate::claims::{Direction, TableClaim};
 use crate::context::Context;
-use crate::cubes::NumericFacts;
+use crate::cubes::{Cube, NumericFacts};
 use crate::meter::Meter;
-use crate::translate::rules::{Predicate, PredicateId, predicate_of};
-use dedalus::program::cube::Cube;
-use dedalus::program::{Feature, RuleKind};
+use crate::translate::{Predicate, PredicateId, PredicateSet, predicate_of};
+use dedalus::program::Feature;
 use provenance::missing_effect;
 use routine::Templates;
 use samples::RefutedClaims;
 use semantics::mechanism::Mechanism;
 use std::cmp::Ordering;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::rc::Rc;
 
 /// The form of guessed cubes.
@@ -94,10 +93,10 @@ impl<'p> Guesser<'p> {
     }
 
     /// Returns invariants that relate a state to its past, and may read `events` with `ever`. A
-    /// proof with a prophecy also gets those about [monotonicity](monotonicity).
+    /// proof with a prophecy also gets those about [`monotonicity`].
     pub(crate) fn history_invariants(
         &mut self,
-        events: &BTreeSet<PredicateId>,
+        events: &PredicateSet,
         has_prophecy: bool,
         meter: &mut Meter,
     ) -> Vec<Cube> {
@@ -122,13 +121,12 @@ impl<'p> Guesser<'p> {
 
     /// Returns all events and messages, if each message just passes an event on, as in an
     /// operation-based CRDT. The state of a node then depends on what it has ever received.
-    pub(crate) fn operation_events(&self) -> Option<BTreeSet<PredicateId>> {
+    pub(crate) fn operation_events(&self) -> Option<PredicateSet> {
         let rules = &self.context.rules;
         let is_event = |predicate: &Predicate| predicate.is_event && predicate.relation.is_some();
         let events = rules.predicates_where(is_event).collect();
         let mut sends = rules.clauses.iter().filter(|clause| {
-            clause.kind == RuleKind::Async
-                && rules.predicates[clause.head.predicate].is_message_or_timer()
+            clause.is_async() && rules[clause.head.predicate].is_message_or_timer()
         });
         let are_operations = sends.all(|clause| missing_effect(rules, clause, &events).is_some());
         (are_operations && !self.context.program.has(Feature::Omissions)).then_some(events)

@@ -53,20 +53,21 @@ mod queries;
 mod search;
 mod story;
 
-use crate::claims::outline::{Outline, PartProof, Progress, ProofPart};
-use crate::claims::{ClaimEvidence, ClaimId, Ledger, RuleName};
+use crate::claims::{
+    ClaimEvidence, ClaimId, Ledger, Outline, PartProof, Progress, ProofPart, RuleName,
+};
 use crate::context::Context;
 use crate::counterexample::CandidateCounterexample;
-use crate::cubes::{self, NumericFacts};
+use crate::cubes::Aspect::{self, Ever, Flying, Kept, Latest, Plain};
+use crate::cubes::{self, Cube, NumericFacts, RelationAspect};
 use crate::encoding::{EncodedFacts, StepEncoding, truth};
 use crate::guess::Vocabulary;
 use crate::meter::{Meter, Metered};
 use crate::rule::{Prover, Query};
 use crate::system::{self, StateCopies, SymbolicSystem, Version};
-use crate::translate::rules::{ClausalProgram, ClauseLiteral, PredicateId};
+use crate::translate::{ClausalProgram, ClauseLiteral, PredicateSet};
 use classifier::proof_rule::ProofRule;
 use dedalus::program::HintKind;
-use dedalus::program::cube::{Aspect, Cube, RelationAspect};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
@@ -163,7 +164,7 @@ pub(crate) struct Induction<'i, 'p> {
     /// The counterexample to the latest obligation that failed.
     pub counterexample: Option<CandidateCounterexample>,
     /// The predicates, apart from input events, that guesses may read with `ever`.
-    pub ghosts: BTreeSet<PredicateId>,
+    pub ghosts: PredicateSet,
     vocabulary: Vocabulary,
     /// Whether the next counterexample should bring in the [`routine`] invariants.
     pub wants_routine: bool,
@@ -242,11 +243,7 @@ fn tables_for(ledger: &Ledger<'_>, claim: Option<ClaimId>) -> Vec<RelationAspect
     let tables_of = |claim: ClaimId| match ledger.forbidden_cube(claim) {
         Some(cube) => Vec::from_iter(cubes::tables(&cube)),
         None => Vec::from_iter(
-            ledger[claim]
-                .claim
-                .predicates()
-                .into_iter()
-                .map(|predicate| (Aspect::Plain, predicate)),
+            ledger[claim].claim.predicates().into_iter().map(|predicate| (Plain, predicate)),
         ),
     };
 
@@ -258,7 +255,7 @@ fn tables_for(ledger: &Ledger<'_>, claim: Option<ClaimId>) -> Vec<RelationAspect
         tables.extend(properties.flat_map(tables_of));
         if context.program.asks_for_confluence() {
             let outputs = context.output_predicates().into_iter();
-            tables.extend(outputs.map(|output| (Aspect::Plain, output)));
+            tables.extend(outputs.map(|output| (Plain, output)));
         }
     }
     tables.retain(|&(_, predicate)| {
@@ -274,11 +271,11 @@ fn transient_observations(system: &SymbolicSystem, rules: &ClausalProgram) -> Ve
     let mut guesses = Vec::new();
     for &predicate in system.snapshot.keys() {
         if system.shows_latest(predicate)
-            && !rules.predicates[predicate].is_event
-            && rules.predicates[predicate].relation.is_some()
+            && !rules[predicate].is_event
+            && rules[predicate].relation.is_some()
         {
-            let latest = cubes::any_fact(rules, (Aspect::Latest, predicate));
-            let kept = cubes::any_fact(rules, (Aspect::Kept, predicate));
+            let latest = cubes::any_fact(rules, (Latest, predicate));
+            let kept = cubes::any_fact(rules, (Kept, predicate));
             guesses.push(Cube { absent: kept.present, ..latest });
         }
     }
@@ -331,7 +328,7 @@ impl<'i, 'p> Induction<'i, 'p> {
             prover,
             system,
             outline: Outline { cubes, parts, restated, split, ..Outline::default() },
-            aspects: &[Aspect::Kept, Aspect::Latest, Aspect::Flying, Aspect::Ever],
+            aspects: &[Kept, Latest, Flying, Ever],
             work_for_guesses: 0,
             after_updates: Vec::new(),
             counterexample: None,
@@ -381,22 +378,18 @@ impl<'i, 'p> Induction<'i, 'p> {
     }
 
     /// Switches to [`Vocabulary::History`], in which guesses read `events` with `ever`.
-    pub(crate) fn guess_about_history(
-        &mut self,
-        aspects: &'static [Aspect],
-        events: BTreeSet<PredicateId>,
-    ) {
+    pub(crate) fn guess_about_history(&mut self, aspects: &'static [Aspect], events: PredicateSet) {
         self.vocabulary = Vocabulary::History;
         self.aspects = aspects;
         self.ghosts = events;
     }
 
     /// Returns the events that guesses or lemmas read with `ever`.
-    pub(crate) fn ghost_events(&self) -> BTreeSet<PredicateId> {
-        let named = self.tables.iter().filter(|(aspect, _)| *aspect == Aspect::Ever);
+    pub(crate) fn ghost_events(&self) -> PredicateSet {
+        let named = self.tables.iter().filter(|(aspect, _)| *aspect == Ever);
         let mut events = self.ghosts.clone();
         events.extend(named.map(|&(_, predicate)| predicate));
-        events.retain(|&event| self.context.rules.predicates[event].is_event);
+        events.retain(|&event| self.context.rules[event].is_event);
         events
     }
 
@@ -526,9 +519,10 @@ impl<'i, 'p> Induction<'i, 'p> {
         self.save_progress();
         roots.extend(self.outline.parts.iter().filter(|part| part.is_required()));
         let parts = BTreeSet::from_iter(self.with_dependencies(roots));
-        self.outline.cubes.retain(|&number, _| parts.contains(&ProofPart::Reached(number)));
-        self.outline.restated.retain(|&number, _| parts.contains(&ProofPart::Reached(number)));
-        self.outline.split.retain(|&number| parts.contains(&ProofPart::Reached(number)));
+        let is_needed = |&number: &usize| parts.contains(&ProofPart::Reached(number));
+        self.outline.cubes.retain(|number, _| is_needed(number));
+        self.outline.restated.retain(|number, _| is_needed(number));
+        self.outline.split.retain(is_needed);
         self.outline.needs.extend(self.outline.restated.values());
 
         let mut queries = Vec::new();

@@ -32,8 +32,7 @@ pub(crate) mod trace;
 
 pub use suggestions::CandidateAssumption;
 
-use crate::translate::rules::ClausalProgram;
-use crate::translate::{SerialNodes, named_nodes, roles, serial_nodes, translate};
+use crate::translate::{ClausalProgram, SerialNodes, named_nodes, roles, serial_nodes, translate};
 use dedalus::program::{Fact, Program, RelationId, Spelling, SymbolId, Symbols, Value, When};
 use inputs::InputRelation;
 use itertools::{Itertools as _, chain};

@@ -18,36 +18,44 @@
 //! them, so if they contradict a violation, then no run has one. Only such a *refutation* counts as
 //! a result, which is why leaving out axioms is always sound.
 //!
+//! A module uses only those that are listed before it, which a test checks.
+//!
 //! | Module | What it does |
 //! |---|---|
-//! | [`obstacle`] | Says which goals and rules the prover cannot handle. |
+//! | [`theory`] | Has the text of the axioms. |
 //! | [`translate`] | Turns the program into predicates with sorts, and clauses. |
-//! | [`theory`], [`axioms`] | State the axioms about one run of these clauses. |
-//! | [`claims`] | Tracks what is proved so far, and builds the queries for the rest. |
-//! | [`schedule`] | Says in which order the following rules work, and how much each may spend. |
-//! | [`axioms::safety`] | Proves properties and lemmas, by induction on the position in the run. |
-//! | [`axioms::guess`] | Guesses lemmas, which must then be proved. |
-//! | [`induction`] | Finds inductive invariants of the program as a transition system. |
+//! | [`encoding`] | Writes a few steps as static clauses. |
+//! | [`cubes`] | Builds, matches and prints the conjunctions that invariants forbid. |
+//! | [`axioms`] | States the axioms about one run of the clauses. |
+//! | [`system`] | Describes the program as a transition system. |
+//! | [`rations`] | Says how much work everything gets, and in which order. |
+//! | [`meter`] | Counts that work, and passes queries to [`smt`]. |
+//! | [`context`] | Has the task and its translation, which nothing changes. |
+//! | [`obstacle`] | Says which goals and rules the prover cannot handle. |
+//! | [`counterexample`] | Describes why a proof has failed. |
+//! | [`claims`] | Keeps the ledger of what is proved so far. |
 //! | [`confluence`] | Divides confluence into claims about single relations. |
-//! | [`catch_up`] | Proves that each fair run derives what any other does. |
-//! | [`commutativity`] | Proves convergence and confluence from updates that commute. |
-//! | [`quiescence`] | Proves liveness and confluence by showing that the state settles. |
-//! | [`instances`] | Generates and simulates small instances, whose runs discard false guesses. |
-//! | [`smt`] | Represents formulas, instantiates quantifiers, and calls Z3 or cvc5. |
+//! | [`instances`] | Generates and simulates small instances. |
+//! | [`guess`] | Proposes lemmas, which must then be proved. |
+//! | [`rule`] | Defines what a proof rule is, and **says how to add one**. |
 //! | [`support`] | Works out the assumptions and the proof rules that a proof uses. |
-//! | [`report`], [`counterexample`] | Explain a proof, or why it failed. |
+//! | [`induction`] | Finds the inductive invariants that obligations about steps need. |
+//! | [`rules`] | Has the proof rules, and their table. |
+//! | [`schedule`] | Gives the rules their turns. |
 //! | [`certificate`] | Writes the queries of a proof, and checks that they are about a program. |
+//! | [`report`] | Sums up an attempt. |
 //! | [`audit`] | Tests what a finished proof took for granted against real runs. |
+//! | [`lattice_laws`] | Proves the laws of declared joins. |
 //!
 //! # Faults
 //!
 //! The axioms for `never` do not say that messages arrive or that nodes go on, so such a proof
 //! covers lost messages and crashes. It covers duplications unless it uses the axiom that each copy
 //! of a message arrives once. It covers restarts only if the program declares them. The axioms
-//! about fair runs and [`catch_up`] allow no faults, whereas [`commutativity`] and [`quiescence`]
-//! say which faults they cover. `drift` and `timely` only remove runs, and are not used. Only the
-//! transition system of [`induction`] uses `--faulty`, only it and [`catch_up`] use `fifo`, and
-//! only [`commutativity`] uses `causal`.
+//! about fair runs and catch-up allow no faults, whereas commuting updates and quiescence say which
+//! faults they cover. `drift` and `timely` only remove runs, and are not used. Only the transition
+//! [`system`] uses `--faulty`, only it and catch-up use `fifo`, and only commuting updates use
+//! `causal`.
 //!
 //! # Example
 //!

@@ -4,8 +4,7 @@
 pub use crate::translate::untranslated::{TranslationError, UntranslatedItem};
 
 use crate::context::ProofTask;
-use crate::translate::rules::{ClauseLiteral, PredicateStructure, predicate_of};
-use crate::translate::translate;
+use crate::translate::{ClauseLiteral, PredicateStructure, predicate_of, translate};
 use classifier::cursors::is_bounded;
 use classifier::infinite::CounterExtent;
 use dedalus::program::role_size::FrozenSize;

@@ -267,7 +267,8 @@ shares! {
 
     /// The consecution of a lemma, before it is split into cases.
     WHOLE_LEMMA = 1 / 5,
-    /// An obligation without which the proof may still succeed, such as a measure that is not written.
+    /// An obligation without which the proof may still succeed, such as a measure that is not
+    /// written.
     FIRST_TRY = 1 / 3,
     /// A query that has a counterexample unless facts of recursive views need derivations.
     BEHIND_RECURSION = 1 / 4,

@@ -1,19 +1,19 @@
 //! The result of an *attempt*, or one call of the prover: for each goal, what its proof rests on,
 //! or how it might fail.
 
-use crate::claims::confluence::ConfluenceClaim::{Ever, Late};
-use crate::claims::outline::Outline;
-use crate::claims::{ClaimEvidence, ClaimId, ProofClaim, RuleName};
+use crate::certificate;
+use crate::claims::ConfluenceClaim::{Ever, Late};
+use crate::claims::{ClaimEvidence, ClaimId, Outline, ProofClaim, RuleName};
 use crate::context::Context;
 use crate::counterexample::{self, CandidateCounterexample};
+use crate::cubes;
 use crate::induction::lemmas::HintStatus;
 use crate::meter::Meter;
 use crate::rule::Prover;
 use crate::schedule::polarity::replace_polarity;
 use crate::schedule::{Agreement, Schedule};
 use crate::support::{ProofBasis, ProvedGoal, Support, assumptions_of_hint};
-use crate::translate::rules::predicate_of;
-use crate::{certificate, cubes};
+use crate::translate::predicate_of;
 use dedalus::program::{HintKind, RelationId};
 use itertools::Itertools as _;
 use std::collections::BTreeSet;
@@ -138,7 +138,7 @@ pub(crate) fn finish(mut schedule: Schedule<'_>, agreement: Option<Agreement>) -
                 let subjects = ledger[claim].claim.predicates().into_iter();
                 report.differing = subjects
                     .chain(context.output_predicates())
-                    .find_map(|subject| context.rules.predicates[subject].relation);
+                    .find_map(|subject| context.rules[subject].relation);
             } else if ledger.property_claims().contains(&claim) {
                 // A stated outcome has told this story already.
                 candidate = None;
@@ -247,7 +247,7 @@ fn summarize_proof(
         if let ProofClaim::Confluence(Ever(predicate) | Late(predicate)) = entry.claim
             && !structure.is_deterministic[predicate]
         {
-            proof.agreed.extend(rules.predicates[predicate].relation);
+            proof.agreed.extend(rules[predicate].relation);
         }
     }
 

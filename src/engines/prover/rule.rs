@@ -54,8 +54,7 @@
 //! name gives it its own switch. To be cited by name, to get a [place](crate::rations) later in the
 //! schedule, or to work on confluence, it must become a [standard](RuleName::Standard) rule.
 
-use crate::claims::outline::Outline;
-use crate::claims::{ClaimEvidence, ClaimId, Ledger, RuleName, used_claims};
+use crate::claims::{ClaimEvidence, ClaimId, Ledger, Outline, RuleName, used_claims};
 use crate::context::Context;
 use crate::guess::Guesser;
 use crate::meter::{Meter, Metered};

@@ -14,13 +14,12 @@
 //! 3. It is an order of deliveries that spares some updates from having to commute.
 //! 4. It says that inputs end, which every rule about fair runs takes for granted.
 
-use crate::claims::outline::Outline;
-use crate::claims::{ClaimEntry, ClaimEvidence, ClaimId, Ledger, ProofClaim, RuleName};
+use crate::claims::{ClaimEntry, ClaimEvidence, ClaimId, Ledger, Outline, ProofClaim, RuleName};
 use crate::context::Context;
 use crate::cubes;
 use crate::rule::Prover;
-use crate::translate::rules::{
-    ClauseLiteral, PredicateId, ProofAssumption, Statement, TimeDomain, predicate_of,
+use crate::translate::{
+    ClauseLiteral, PredicateId, PredicateSet, ProofAssumption, Statement, predicate_of,
 };
 use classifier::Theorem;
 use classifier::proof_rule::{ProofRule, ProofRules};
@@ -216,7 +215,7 @@ impl<'s> Support<'s> {
     }
 
     /// Returns the predicates on which the goal and the claims depend.
-    fn cone(&self) -> BTreeSet<PredicateId> {
+    fn cone(&self) -> PredicateSet {
         let context = self.ledger.context;
         let claims = self.claims.keys().map(|&claim| &self.ledger[claim].claim);
         let mut roots: Vec<PredicateId> = claims.flat_map(ProofClaim::predicates).collect();
@@ -225,7 +224,7 @@ impl<'s> Support<'s> {
         }
         // The steps of the transition system can read any predicate.
         if matches!(self.goal, ProvedGoal::Hint(_)) || self.has_own_rule() {
-            roots.extend(PredicateId::range(context.rules.predicates.len()));
+            roots.extend(context.rules.predicate_ids());
         }
         context.structure.cone(roots)
     }
@@ -260,7 +259,7 @@ impl<'s> Support<'s> {
     }
 
     /// Returns the predicates on which the claims, axioms and invariants depend.
-    fn predicates_read(&self) -> BTreeSet<PredicateId> {
+    fn predicates_read(&self) -> PredicateSet {
         let context @ Context { rules, structure, .. } = self.ledger.context;
         let mut read = self.cone();
         for (index, (_, statement)) in rules.assumptions.iter().enumerate() {
@@ -274,8 +273,7 @@ impl<'s> Support<'s> {
         for (&id, Justification { rule, outline, symbols, .. }) in &self.claims {
             // A query can have axioms about rules on which its claim does not depend.
             let mentioned = rules.predicates_where(|predicate| {
-                predicate.time == TimeDomain::Static
-                    && symbols.contains(&format!("r.{}", predicate.name))
+                predicate.is_static() && symbols.contains(&format!("r.{}", predicate.name))
             });
             read.extend(structure.cone(mentioned));
 

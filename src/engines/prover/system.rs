@@ -16,18 +16,19 @@ mod ghosts;
 mod network;
 mod snapshots;
 
-use crate::cubes;
+use crate::cubes::Aspect::{self, Ever, Flying, Kept, Latest, Plain};
+use crate::cubes::{self, Cube, RelationAspect};
 use crate::encoding::{
     EncodedFacts, EncodedStep, PredicateCopy, StepEncoding, anywhere, equal, insert_copy,
 };
-use crate::translate::rules::{
-    AggregateKind, ArrivalKind, ClausalProgram, ClauseAtom, ClauseLiteral, PredicateId,
-    PredicateKind, PredicateStructure, TimeDomain, predicate_of,
-};
 use crate::translate::sorts::overloaded;
-use crate::translate::views::{Views, basis};
+use crate::translate::{
+    AggregateKind, ArrivalKind, ClausalProgram, ClauseAtom, ClauseLiteral, PredicateId,
+    PredicateKind, PredicateSet, PredicateStructure, TimeDomain, Views, basis, nullary,
+    predicate_of,
+};
+use Version::{After, Before, Start};
 use dedalus::program::Program;
-use dedalus::program::cube::{Aspect, Cube, RelationAspect};
 use smt::terms::{AxiomSource, SmtOperator, SmtTerm};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::{Index, IndexMut};
@@ -56,9 +57,9 @@ impl<T> Index<Version> for Versions<T> {
 
     fn index(&self, version: Version) -> &T {
         match version {
-            Version::Before => &self.before,
-            Version::After => &self.after,
-            Version::Start => &self.start,
+            Before => &self.before,
+            After => &self.after,
+            Start => &self.start,
         }
     }
 }
@@ -66,9 +67,9 @@ impl<T> Index<Version> for Versions<T> {
 impl<T> IndexMut<Version> for Versions<T> {
     fn index_mut(&mut self, version: Version) -> &mut T {
         match version {
-            Version::Before => &mut self.before,
-            Version::After => &mut self.after,
-            Version::Start => &mut self.start,
+            Before => &mut self.before,
+            After => &mut self.after,
+            Start => &mut self.start,
         }
     }
 }
@@ -83,12 +84,12 @@ pub(crate) struct SymbolicSystem {
     /// The node that takes the step.
     pub actor: SmtTerm,
     /// The predicates of nodes that the system describes.
-    pub local: BTreeSet<PredicateId>,
+    pub local: PredicateSet,
     /// The predicates of observers that it describes, without history.
-    pub observers: BTreeSet<PredicateId>,
+    pub observers: PredicateSet,
     /// The predicates that guesses may read as [`Aspect::Kept`]: the carried ones, and the views
     /// that are cheap to compute.
-    pub guessable: BTreeSet<PredicateId>,
+    pub guessable: PredicateSet,
     /// For each version of a table, its *copy*: the predicate of the encoding that has its facts,
     /// or `None` if it is empty.
     pub tables: BTreeMap<RelationAspect, Versions<PredicateCopy>>,
@@ -122,8 +123,7 @@ impl SymbolicSystem {
         tables: &[RelationAspect],
     ) -> Option<SymbolicSystem> {
         let encoding = StepEncoding::new(without_step_numbers(rules.clone()));
-        let wanted: BTreeSet<PredicateId> =
-            tables.iter().map(|&(_, predicate)| predicate).collect();
+        let wanted: PredicateSet = tables.iter().map(|&(_, predicate)| predicate).collect();
         let roles = program
             .premises
             .roles
@@ -138,21 +138,20 @@ impl SymbolicSystem {
         {
             return None;
         }
-        let history: BTreeSet<PredicateId> =
+        let history: PredicateSet =
             cone.iter().copied().filter(|&predicate| encoding.is_history(predicate)).collect();
 
         let mut system = SymbolicSystem::with_static_tables(encoding, &cone);
         let next_events = system.add_node_states();
         system.add_past();
-        system.add_idle_steps(&next_events, Version::Before);
+        system.add_idle_steps(&next_events, Before);
 
         system.add_batch(&next_events.before);
         system.add_step(program);
-        system.add_idle_steps(&next_events, Version::After);
-        system.add_idle_steps(&next_events, Version::Start);
+        system.add_idle_steps(&next_events, After);
+        system.add_idle_steps(&next_events, Start);
 
-        let observed =
-            tables.iter().filter(|(aspect, _)| matches!(aspect, Aspect::Plain | Aspect::Latest));
+        let observed = tables.iter().filter(|(aspect, _)| matches!(aspect, Plain | Latest));
         system.add_snapshots(&observed.map(|&(_, predicate)| predicate).collect(), &history);
         system.add_ghosts(tables);
         system.add_assumptions(program);
@@ -172,7 +171,7 @@ impl SymbolicSystem {
 
     /// Returns what the nodes carry, without the views of it.
     pub(crate) fn kept(&self, version: Version) -> EncodedFacts {
-        let mut state = self.state(Aspect::Kept, version);
+        let mut state = self.state(Kept, version);
         state.retain(|&predicate, _| self.encoding.program.has_state(predicate));
         state
     }
@@ -182,32 +181,29 @@ impl SymbolicSystem {
     /// [`Aspect::Plain`].
     pub(crate) fn idle_table(&self, predicate: PredicateId) -> RelationAspect {
         if self.encoding.program.is_stored(predicate) {
-            (Aspect::Plain, predicate)
+            (Plain, predicate)
         } else {
-            (Aspect::Kept, predicate)
+            (Kept, predicate)
         }
     }
 
     /// Assumes that no node has or receives facts of some predicates, and that none is in flight.
     /// If they are input events, these have all happened.
-    pub(crate) fn assume_ended(&self, encoding: &mut StepEncoding, ended: &BTreeSet<PredicateId>) {
-        let kept = self.state(Aspect::Kept, Version::Before);
-        let flying = self.state(Aspect::Flying, Version::Before);
+    pub(crate) fn assume_ended(&self, encoding: &mut StepEncoding, ended: &PredicateSet) {
+        let kept = self.state(Kept, Before);
+        let flying = self.state(Flying, Before);
         for (predicate, copy) in kept.iter().chain(&flying).chain(&self.batch) {
             if ended.contains(predicate) {
-                encoding.forbid(
-                    AxiomSource::Goal,
-                    vec![encoding.has(Some(copy), &encoding.row(*copy))],
-                );
+                encoding.deny(vec![encoding.has(Some(copy), &encoding.row(*copy))]);
             }
         }
 
         for &event in ended.intersection(&self.local) {
-            if encoding.program.predicates[event].kind == PredicateKind::Input {
+            if encoding.program[event].is_input() {
                 let row = encoding.row(event);
                 let is_still_to_come =
-                    vec![encoding.has(Some(&event), &row), !self.had((Aspect::Ever, event), &row)];
-                encoding.forbid(AxiomSource::Goal, is_still_to_come);
+                    vec![encoding.atom(event, &row), !self.had((Ever, event), &row)];
+                encoding.deny(is_still_to_come);
             }
         }
     }
@@ -219,10 +215,10 @@ impl SymbolicSystem {
         // `kept` and `ever` mean for it.
         let rules = &self.encoding.program;
         let is_unclear = |(aspect, predicate): RelationAspect| {
-            matches!(aspect, Aspect::Kept | Aspect::Ever)
+            matches!(aspect, Kept | Ever)
                 && [predicate, rules.head_predicate(predicate)]
                     .iter()
-                    .any(|&read| rules.predicates[read].kind == PredicateKind::Arbitrary)
+                    .any(|&read| rules[read].kind == PredicateKind::Arbitrary)
         };
         cubes::tables(cube).all(|table| self.tables.contains_key(&table) && !is_unclear(table))
             && cubes::CubeTerms::new(cube, &self.encoding.program, "G").is_some()
@@ -243,17 +239,14 @@ impl SymbolicSystem {
     }
 
     /// Returns the literal that a table has a row before the step.
-    fn had(&self, table: RelationAspect, row: &[SmtTerm]) -> ClauseLiteral {
-        self.encoding.has(self.copy_of(table, Version::Before).as_ref(), row)
+    pub(crate) fn had(&self, table: RelationAspect, row: &[SmtTerm]) -> ClauseLiteral {
+        self.encoding.has(self.copy_of(table, Before), row)
     }
 
     /// Starts a system for the predicates in `cone`.
-    fn with_static_tables(
-        mut encoding: StepEncoding,
-        cone: &BTreeSet<PredicateId>,
-    ) -> SymbolicSystem {
+    fn with_static_tables(mut encoding: StepEncoding, cone: &PredicateSet) -> SymbolicSystem {
         let rules = encoding.program.clone();
-        let actor = SmtTerm::apply("actor", Vec::new(), rules.node_sort());
+        let actor = nullary("actor", rules.node_sort());
         encoding.given.push(encoding.is_node(&actor));
 
         // A counterexample shows the value of a constant only if the query mentions it, so add
@@ -270,8 +263,8 @@ impl SymbolicSystem {
             if encoding.is_static(predicate) {
                 let itself = Some(predicate);
                 let copies = Versions { before: itself, after: itself, start: itself };
-                tables.insert((Aspect::Plain, predicate), copies);
-            } else if rules.predicates[predicate].time == TimeDomain::Local {
+                tables.insert((Plain, predicate), copies);
+            } else if rules[predicate].is_local() {
                 local.insert(predicate);
             } else if !encoding.is_history(predicate) {
                 observers.insert(predicate);
@@ -301,22 +294,22 @@ impl SymbolicSystem {
     fn add_node_states(&mut self) -> Versions<EncodedFacts> {
         let mut next_events = Versions::<EncodedFacts>::default();
         for predicate in self.local.clone() {
-            let kind = self.encoding.program.predicates[predicate].kind;
+            let kind = self.encoding.program[predicate].kind;
             if matches!(kind, PredicateKind::Input | PredicateKind::Arbitrary) {
                 insert_versions(&mut next_events, predicate, self.arbitrary_versions(predicate));
             }
             if self.encoding.program.has_state(predicate) {
                 let before = self.arbitrary_facts(predicate);
                 let start = self.initial_facts(predicate);
-                self.set_copy((Aspect::Kept, predicate), Version::Before, before);
-                self.set_copy((Aspect::Kept, predicate), Version::Start, start);
+                self.set_copy((Kept, predicate), Before, before);
+                self.set_copy((Kept, predicate), Start, start);
                 if self.is_initial_event(predicate) {
                     self.equate_with_all_events(predicate, start);
                 }
             }
             if kind == PredicateKind::Input {
                 let happened = self.arbitrary_facts(predicate);
-                self.set_copy((Aspect::Ever, predicate), Version::Before, happened);
+                self.set_copy((Ever, predicate), Before, happened);
             }
         }
         next_events
@@ -325,17 +318,17 @@ impl SymbolicSystem {
     /// Whether a predicate is a fixed input that has facts in the first step only.
     fn is_initial_event(&self, predicate: PredicateId) -> bool {
         let rules = &self.encoding.program;
-        let declaration = &rules.predicates[predicate];
+        let declaration = &rules[predicate];
         declaration.is_fixed
-            && declaration.kind == PredicateKind::Derived
+            && declaration.is_derived()
             && rules.clauses_of(predicate).all(|clause| clause.step == Some(1))
     }
 
     /// States that a copy has exactly the facts that an event has at some time.
     fn equate_with_all_events(&mut self, event: PredicateId, copy: PredicateCopy) {
         let row = self.encoding.row(event);
-        let happens = self.encoding.has(Some(&event), &row);
-        let is_in_copy = self.encoding.has(copy.as_ref(), &row);
+        let happens = self.encoding.atom(event, &row);
+        let is_in_copy = self.encoding.has(copy, &row);
         self.encoding.forbid(AxiomSource::Runs, vec![happens.clone(), !is_in_copy.clone()]);
         self.encoding.forbid(AxiomSource::Runs, vec![is_in_copy, !happens]);
     }
@@ -362,10 +355,10 @@ impl SymbolicSystem {
             let merges_stored_parts = rules.is_stored(predicate) && !rules.has_state(predicate);
             if merges_stored_parts {
                 let merged = self.encoding.idle_step(&everywhere, &kept, &[predicate].into()).facts;
-                self.set_copy((Aspect::Kept, predicate), version, merged.get(&predicate).copied());
+                self.set_copy((Kept, predicate), version, merged.get(&predicate).copied());
             }
         }
-        if matches!(version, Version::Before) {
+        if matches!(version, Before) {
             self.idle = idle;
         }
     }
@@ -373,11 +366,10 @@ impl SymbolicSystem {
     /// Adds the actor's step, and its effects on the nodes and the network.
     fn add_step(&mut self, program: &Program) {
         let guard = self.encoding.guard_at(&self.actor);
-        self.step =
-            self.encoding.step(&guard, &self.kept(Version::Before), &self.batch, &self.local);
+        self.step = self.encoding.step(&guard, &self.kept(Before), &self.batch, &self.local);
         for predicate in self.local.clone() {
             self.update_node_state(predicate);
-            match self.encoding.program.predicates[predicate].arrival {
+            match self.encoding.program[predicate].arrival {
                 Some(ArrivalKind::Message) => self.update_messages(program, predicate),
                 Some(ArrivalKind::Timer) => self.update_timers(program, predicate),
                 Some(ArrivalKind::Offer) | None => {}
@@ -387,22 +379,22 @@ impl SymbolicSystem {
 
     /// Adds the tables `latest` and `kept` of a predicate after the step.
     fn update_node_state(&mut self, predicate: PredicateId) {
-        let latest = (Aspect::Latest, predicate);
+        let latest = (Latest, predicate);
         let before = self.arbitrary_facts(predicate);
-        self.set_copy(latest, Version::Before, before);
+        self.set_copy(latest, Before, before);
         self.update_at_actor(latest, self.step.facts.get(&predicate).copied());
 
         if self.encoding.program.has_state(predicate) {
             let carried = self.step.carried.get(&predicate).copied();
-            self.update_at_actor((Aspect::Kept, predicate), carried);
+            self.update_at_actor((Kept, predicate), carried);
         }
     }
 
     /// Defines a table after the step, like `table' = [table EXCEPT ![actor] = new]` in TLA+.
     fn update_at_actor(&mut self, table: RelationAspect, new: PredicateCopy) {
         let (_, predicate) = table;
-        let after = self.except_at_actor(predicate, self.copy_of(table, Version::Before), new);
-        self.set_copy(table, Version::After, after);
+        let after = self.except_at_actor(predicate, self.copy_of(table, Before), new);
+        self.set_copy(table, After, after);
     }
 
     /// Returns a copy with the facts of `new` at the actor, and those of `old` elsewhere.
@@ -414,8 +406,8 @@ impl SymbolicSystem {
     ) -> PredicateCopy {
         let row = self.encoding.row(predicate);
         let is_at_actor = equal(&row[0], &self.actor);
-        let unchanged = vec![self.encoding.has(old.as_ref(), &row), !is_at_actor.clone()];
-        let changed = vec![self.encoding.has(new.as_ref(), &row), is_at_actor];
+        let unchanged = vec![self.encoding.has(old, &row), !is_at_actor.clone()];
+        let changed = vec![self.encoding.has(new, &row), is_at_actor];
         self.encoding.union(predicate, &row, [unchanged, changed])
     }
 
@@ -432,10 +424,10 @@ impl SymbolicSystem {
     /// instance gives at some time.
     fn arbitrary_facts(&mut self, predicate: PredicateId) -> PredicateCopy {
         let row = self.encoding.row(predicate);
-        let is_event = self.encoding.program.predicates[predicate].kind == PredicateKind::Input
-            || self.is_initial_event(predicate);
+        let is_event =
+            self.encoding.program[predicate].is_input() || self.is_initial_event(predicate);
         let mut body = if is_event {
-            vec![self.encoding.has(Some(&predicate), &row)]
+            vec![self.encoding.atom(predicate, &row)]
         } else {
             vec![self.encoding.is_node(&row[0])]
         };
@@ -509,16 +501,13 @@ pub(crate) fn can_describe(
 
 /// Returns [`SymbolicSystem::guessable`]. A view is cheap if it is in its own [`basis`], which
 /// means that it needs no sum, join or recursion.
-fn guessable_predicates(
-    encoding: &StepEncoding,
-    local: &BTreeSet<PredicateId>,
-) -> BTreeSet<PredicateId> {
+fn guessable_predicates(encoding: &StepEncoding, local: &PredicateSet) -> PredicateSet {
     let StepEncoding { program: rules, structure, .. } = encoding;
-    let carried: BTreeSet<PredicateId> =
+    let carried: PredicateSet =
         local.iter().copied().filter(|&predicate| rules.has_state(predicate)).collect();
 
     let mut guessable = carried.clone();
-    for &view in local.iter().filter(|&&predicate| !rules.predicates[predicate].is_event) {
+    for &view in local.iter().filter(|&&predicate| !rules[predicate].is_event) {
         if basis(rules, structure, &[view].into(), &carried, Views::All).contains(&view) {
             guessable.insert(view);
         }
@@ -532,7 +521,7 @@ fn is_merged_by_max_or_min(rules: &ClausalProgram, predicate: PredicateId) -> bo
         PredicateKind::Aggregate(AggregateKind::Least, predicate),
         PredicateKind::Aggregate(AggregateKind::Greatest, predicate),
     ];
-    rules.predicates[predicate].is_part
-        && rules.predicates[predicate].kind == PredicateKind::Derived
+    rules[predicate].is_part
+        && rules[predicate].is_derived()
         && rules.predicates.iter().any(|merged| merging_kinds.contains(&merged.kind))
 }

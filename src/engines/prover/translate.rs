@@ -24,11 +24,11 @@
 //! |---|---|
 //! | [`rules`] | Defines the result. |
 //! | [`declare`] | Adds a predicate for each relation. |
-//! | [`body`], [`operations`] | Translate one rule. |
+//! | [`body`], [`operations`], [`terms`] | Translate one rule. |
 //! | [`premises`], [`hints`] | Translate assumptions, lemmas and ranks. |
 //! | [`shared`] | Drops the location of facts that all nodes share. |
 //! | [`sorts`], [`finish`] | Infer the sorts of columns, and give them to all terms. |
-//! | [`structure`], [`joins`], [`views`], [`auxiliary`] | Analyze the result, and extend it for proofs. |
+//! | [`structure`], [`joins`], [`views`], [`auxiliary`] | Analyze and extend the result. |
 //! | [`untranslated`], [`names`] | Say what is left out, and how users know a predicate. |
 
 mod auxiliary;
@@ -37,19 +37,27 @@ mod declare;
 mod finish;
 mod hints;
 pub(crate) mod joins;
-pub(crate) mod names;
+mod names;
 mod operations;
 mod premises;
 pub(crate) mod rules;
 mod shared;
 pub(crate) mod sorts;
 mod structure;
+mod terms;
 pub(crate) mod untranslated;
-pub(crate) mod views;
+mod views;
 
+pub(crate) use names::{relation_names, remembered_message, user_relation};
 pub(crate) use operations::{arithmetic, compare, precedes};
 pub use premises::roles;
 pub(crate) use premises::{SerialNodes, faulty_nodes, named_nodes, serial_nodes, split_into_roles};
+pub(crate) use rules::*;
+pub(crate) use sorts::{ClassIndex, ValuePart};
+pub(crate) use terms::{nullary, numbered_variables};
+pub(crate) use views::{
+    Views, basis, empty_without_other_arrivals, propagate_emptiness, unfold_views,
+};
 
 use body::{ClauseBuilder, ProjectionKey, Viewpoint};
 use dedalus::function::Function;
@@ -57,12 +65,8 @@ use dedalus::program::{
     Premises, Program, Promise, RelationId, Rule, RuleKind, Term, Visibility, When,
 };
 use dedalus::source::Span;
-use rules::{
-    ArrivalKind, ClausalProgram, ClauseAtom, ClauseLiteral, PredicateId, PredicateKind, TimeDomain,
-    predicate_of,
-};
 use smt::terms::SmtTerm;
-use sorts::{ClassIndex, Classes, NODES};
+use sorts::{Classes, NODES};
 use std::collections::{BTreeMap, BTreeSet};
 use untranslated::{TranslationError, UntranslatedItem};
 
@@ -234,7 +238,7 @@ impl Translator<'_> {
     /// Whether a relation is an observer with a location, and the same in all snapshots.
     fn is_located_static_view(&self, relation: RelationId) -> bool {
         self.program.relation(relation).observer
-            && self.rules.predicates[relation].time == TimeDomain::Static
+            && self.rules.predicates[relation].is_static()
             && !self.program.environment.unlocated.contains(&relation)
     }
 
@@ -351,7 +355,7 @@ impl Translator<'_> {
     /// its whole body. If that body has no translation, the input may come at any time.
     fn add_input_guard(&mut self, rule: &Rule) {
         let offer = predicate_of(rule.head.relation);
-        if self.rules.predicates[offer].arrival != Some(ArrivalKind::Offer) {
+        if self.rules[offer].arrival != Some(ArrivalKind::Offer) {
             return;
         }
 
@@ -361,8 +365,8 @@ impl Translator<'_> {
         let Ok(()) = builder.read_body() else { return };
         let Ok(()) = builder.add_clauses(RuleKind::Deductive, None) else { return };
 
-        let name = format!("{}.enabled", self.rules.predicates[offer].name);
-        let classes = self.rules.predicates[offer].classes.clone();
+        let name = format!("{}.enabled", self.rules[offer].name);
+        let classes = self.rules[offer].classes.clone();
         let is_located = true;
         let enabled = self.add_predicate(
             &name,

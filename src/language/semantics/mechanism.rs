@@ -91,7 +91,7 @@ mechanisms! {
     /// Delivers monotonic messages at once. It builds on staging.
     EarlyFacts = "early-facts",
 
-    // The proof rules and the templates for their lemmas, in `prover::schedule`.
+    // The proof rules and the templates for their lemmas, in `prover::rules` and `prover::guess`.
     /// Follows causes back through a whole run.
     RunAxioms = "run-axioms",
     /// Proves a `never` property or a lemma as an inductive invariant.

@@ -13,7 +13,7 @@
 use super::evaluate::{ClauseEvaluator, Rows, TermValues};
 use crate::axioms::snapshots::SnapshotStep;
 use crate::instances::trace::{RandomRun, facts_of};
-use crate::translate::rules::{
+use crate::translate::{
     ArrivalKind, ClausalProgram, ClauseAtom, ClauseLiteral, NormalClause, PredicateId,
     PredicateKind, PredicateStructure, Statement, TimeDomain, predicate_of,
 };
@@ -66,16 +66,14 @@ pub(super) fn unstable_offer(
     rules: &ClausalProgram,
     structure: &PredicateStructure,
 ) -> Option<RelationId> {
-    let is_offer =
-        |predicate: PredicateId| rules.predicates[predicate].arrival == Some(ArrivalKind::Offer);
+    let is_offer = |predicate: PredicateId| rules[predicate].is_offer();
     let is_late = false;
     let depends_on_input = |atom: &ClauseAtom| {
         structure.disturbances(rules, atom.predicate, is_late).into_iter().any(is_offer)
     };
 
     for clause in &rules.clauses {
-        let mut atoms = clause.body.iter().filter_map(ClauseLiteral::atom);
-        if is_offer(clause.head.predicate) && atoms.any(depends_on_input) {
+        if is_offer(clause.head.predicate) && clause.atoms().any(depends_on_input) {
             return Some(RelationId(clause.head.predicate.0));
         }
     }
@@ -102,7 +100,7 @@ impl RunModel<'_> {
         let mut defined = self.defined_rows(predicate, index)?;
 
         // A step records only the facts of its own node.
-        let declaration = &self.rules.predicates[predicate];
+        let declaration = &self.rules[predicate];
         if declaration.time != TimeDomain::Global && declaration.is_located {
             let actor = self.actor(index);
             defined.retain(|row| row[0] == actor);
@@ -112,11 +110,11 @@ impl RunModel<'_> {
 
     fn sends_right_facts(&mut self, relation: PredicateId, index: usize) -> Option<bool> {
         let written = self.rules.head_predicate(relation);
-        let arrival = self.rules.predicates[written].arrival?;
+        let arrival = self.rules[written].arrival?;
 
         let mut defined = Rows::new();
         for clause in self.rules.clauses_of(written) {
-            if clause.kind == RuleKind::Async {
+            if clause.is_async() {
                 defined.extend(self.apply_clause(clause, TimeDomain::Local, index)?);
             }
         }
@@ -145,7 +143,7 @@ impl RunModel<'_> {
     /// after that.
     fn has_right_snapshot(&self, predicate: PredicateId, index: usize) -> Option<bool> {
         let RunModel { rules, structure, trace, .. } = *self;
-        if !self.is_recorded(predicate) || rules.predicates[predicate].time != TimeDomain::Local {
+        if !self.is_recorded(predicate) || !rules[predicate].is_local() {
             return None;
         }
         let mut snapshot = self.snapshot_rows(predicate, index)?;
@@ -258,8 +256,8 @@ impl<'m> RunModel<'m> {
     fn is_recorded(&self, predicate: PredicateId) -> bool {
         let Some(relation) = self.program.relations.get(predicate.index()) else { return false };
         let id = RelationId(predicate.0);
-        let is_built_in = relation.builtin
-            || matches!(self.rules.predicates[predicate].kind, PredicateKind::BuiltIn(_));
+        let is_built_in =
+            relation.builtin || matches!(self.rules[predicate].kind, PredicateKind::BuiltIn(_));
         let cancels_timer = self.program.cancellation(id).is_some();
         let is_lemma = self.rules.lemmas.iter().any(|(lemma, _)| *lemma == id);
         !is_built_in && !cancels_timer && !is_lemma
@@ -321,7 +319,7 @@ impl<'m> RunModel<'m> {
 
     /// Returns the recorded rows of a relation, or the defined rows of a helper.
     fn rows(&mut self, predicate: PredicateId, index: usize) -> Option<Rc<Rows>> {
-        let is_static = self.rules.predicates[predicate].time == TimeDomain::Static;
+        let is_static = self.rules[predicate].is_static();
         let key = if is_static { (predicate, ANY_STEP) } else { (predicate, index) };
         if let Some(rows) = self.cache.get(&key) {
             return rows.clone();
@@ -345,7 +343,7 @@ impl<'m> RunModel<'m> {
     /// Returns the rows that the axioms give a predicate in a step.
     fn defined_rows(&mut self, predicate: PredicateId, index: usize) -> Option<Rows> {
         let evaluator = self.evaluator();
-        let declaration = &self.rules.predicates[predicate];
+        let declaration = &self.rules[predicate];
         // A run has no step at all if the first one exceeds a limit.
         let actor_row = vec![self.program.node_value(self.trace.steps.get(index)?.node)];
         match declaration.kind {
@@ -363,7 +361,7 @@ impl<'m> RunModel<'m> {
                 let merged = self.rows(predicate_of(relation), index)?;
                 evaluator.split_into_parts(predicate, Rows::clone(&merged))
             }
-            PredicateKind::Input if declaration.time == TimeDomain::Static => {
+            PredicateKind::Input if declaration.is_static() => {
                 self.rows(predicate, index).as_deref().cloned()
             }
             PredicateKind::Arbitrary if self.rules.restarts == Some(predicate) => {
@@ -380,7 +378,7 @@ impl<'m> RunModel<'m> {
 
     /// Returns the rows of a derived predicate that arrive, are kept, or follow from a clause.
     fn derived_rows(&mut self, predicate: PredicateId, index: usize) -> Option<Rows> {
-        let declaration = &self.rules.predicates[predicate];
+        let declaration = &self.rules[predicate];
         let record = &self.trace.steps[index];
         let previous = match declaration.time {
             TimeDomain::Global => index.checked_sub(1),
@@ -454,7 +452,7 @@ impl<'m> RunModel<'m> {
         body_time: TimeDomain,
         index: usize,
     ) -> Option<Rc<Rows>> {
-        let declaration = &self.rules.predicates[predicate];
+        let declaration = &self.rules[predicate];
         match (body_time, declaration.time) {
             // The atom means "at some time", which a prefix of a run does not decide.
             (TimeDomain::Static, TimeDomain::Local | TimeDomain::Global) => None,

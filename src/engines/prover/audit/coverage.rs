@@ -20,7 +20,7 @@ use super::firing::{CandidateStates, StateFinder};
 use super::model::{EncodingModel, IndexedEncoding};
 use super::states::TestState;
 use crate::system::SymbolicSystem;
-use crate::translate::rules::{PredicateId, predicate_of};
+use crate::translate::{PredicateId, predicate_of};
 use dedalus::program::{Fact, Program, RelationId, Rule};
 use dedalus::source::Span;
 use encoder::SubjectEncoder;
@@ -259,7 +259,7 @@ impl Examiner<'_> {
 
         let copies = match &subject.translation {
             Translation::Body(copy) => {
-                let has_match = !model.rows_of_copy(*copy).ok()?.is_empty();
+                let has_match = !model.rows_of_copy(*copy)?.is_empty();
                 let expects_match = !expected[&Effect::Holds].is_empty();
                 return Some(has_match == expects_match);
             }
@@ -268,13 +268,13 @@ impl Examiner<'_> {
 
         let relation = subject.relation;
         let predicate = predicate_of(relation);
-        let is_located = evaluator.rules.predicates[predicate].is_located;
+        let is_located = evaluator.rules[predicate].is_located;
         let has_addressee =
             self.instance().is_message(relation) || self.instance().is_timer(relation);
         let no_facts = BTreeSet::new();
         for effect in BTreeSet::from_iter(copies.keys().chain(expected.keys())) {
             let copy = copies.get(effect).copied().flatten();
-            let mut rows = evaluator.aggregate(predicate, &model.rows_of_copy(copy).ok()?)?;
+            let mut rows = evaluator.aggregate(predicate, &model.rows_of_copy(copy)?)?;
             // Apart from what is sent, the copies of a step may have rows at other nodes, which
             // mean nothing.
             let is_sent = *effect == Effect::Sent && has_addressee;

@@ -9,9 +9,7 @@
 //! fails. The audit does not compare anything that depends on it.
 
 use crate::rules::catch_up::law::IN_FIRST_RUN;
-use crate::translate::rules::{
-    AggregateKind, ClausalProgram, ClauseLiteral, PredicateId, PredicateKind,
-};
+use crate::translate::{AggregateKind, ClausalProgram, ClauseLiteral, PredicateId, PredicateKind};
 use dedalus::function::members;
 use dedalus::program::{Fact, Program, RelationId, Value};
 use semantics::eval::naive::of_relation;
@@ -45,7 +43,7 @@ impl ClauseEvaluator<'_> {
     /// lattice relation that merges them. Helpers of the translation have none.
     pub(super) fn relation(self, predicate: PredicateId) -> Option<RelationId> {
         let mut relations = PredicateId::range(self.program.relations.len());
-        let index = if self.rules.predicates[predicate].is_part {
+        let index = if self.rules[predicate].is_part {
             relations.find(|&relation| self.rules.head_predicate(relation) == predicate)?
         } else if predicate.index() < self.program.relations.len() {
             predicate
@@ -66,7 +64,7 @@ impl ClauseEvaluator<'_> {
     /// Turns the location and the columns of a fact into a row of a predicate. This drops the
     /// location if the predicate has none, as for a relation that all nodes share.
     pub(super) fn row(self, predicate: PredicateId, located_values: &[Value]) -> Vec<Value> {
-        let width = self.rules.predicates[predicate].sorts.len();
+        let width = self.rules[predicate].sorts.len();
         located_values[located_values.len() - width..].to_vec()
     }
 
@@ -91,7 +89,7 @@ impl ClauseEvaluator<'_> {
     /// Groups and aggregates `members` as a predicate does. If it is not an aggregate, they are
     /// returned unchanged.
     pub(super) fn aggregate(self, predicate: PredicateId, members: &Rows) -> Option<Rows> {
-        let declaration = &self.rules.predicates[predicate];
+        let declaration = &self.rules[predicate];
         let PredicateKind::Aggregate(function, _) = declaration.kind else {
             return Some(members.clone());
         };

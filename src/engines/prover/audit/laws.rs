@@ -5,7 +5,7 @@
 //! laws about fairness speak of the infinite future, so only the conclusion tests them.
 
 use super::evaluate::{ClauseEvaluator, Rows};
-use super::model::{EncodingModel, IndexedEncoding, Unevaluable};
+use super::model::{EncodingModel, IndexedEncoding};
 use super::transitions::{
     GivenRows, Inbox, are_known_to_differ, at_node, static_rows, stored_before,
 };
@@ -14,7 +14,7 @@ use crate::encoding::simplified;
 use crate::instances::trace::RandomRun;
 use crate::rules::catch_up::law::{Law, moments};
 use crate::rules::catch_up::steps::{Stage, StepTheory};
-use crate::translate::rules::{ClauseLiteral, PredicateId, PredicateKind};
+use crate::translate::{ClauseLiteral, PredicateId};
 use dedalus::program::{Fact, Program, Value};
 use std::collections::BTreeSet;
 
@@ -72,24 +72,21 @@ impl<'t> LawChecker<'t> {
         }
 
         let is_computed = |copy: PredicateId| {
-            let declaration = &self.theory.encoding.rules.predicates[copy];
-            declaration.is_encoded() && declaration.kind != PredicateKind::Input
+            let declaration = &self.theory.encoding.rules[copy];
+            declaration.is_encoded() && !declaration.is_input()
         };
         let given = |copy| if is_computed(copy) { None } else { real.get(&copy).cloned() };
         let mut model = EncodingModel::new(&self.definitions, instance, Vec::new(), &given);
 
         for &predicate in &self.theory.local {
             if let Some(copy) = self.theory.copy(Stage::Holds, predicate)
-                && let Some(relation) = evaluator.rules.predicates[predicate].relation
-                && are_known_to_differ(
-                    model.rows_of_copy(Some(copy)).ok(),
-                    real.get(&copy).cloned(),
-                )
+                && let Some(relation) = evaluator.rules[predicate].relation
+                && are_known_to_differ(model.rows_of_copy(Some(copy)), real.get(&copy).cloned())
             {
                 return Some(format!("`{}` in any step", instance.relation(relation).name));
             }
         }
-        let broken = self.laws.iter().find(|law| is_broken(law, &mut model) == Ok(true))?;
+        let broken = self.laws.iter().find(|law| is_broken(law, &mut model) == Some(true))?;
         Some(format!("how steps depend on earlier ones (`{}`)", broken.name))
     }
 
@@ -153,7 +150,7 @@ impl<'t> LawChecker<'t> {
     ) {
         for (&predicate, &copy) in self.theory.copies.get(&stage).into_iter().flatten() {
             // A run records a lattice value, but not the parts that were merged into it.
-            if !evaluator.rules.predicates[predicate].is_part
+            if !evaluator.rules[predicate].is_part
                 && let Some(rows) = evaluator.rows_among(predicate, facts)
             {
                 let timed: Rows = rows.iter().map(|row| [&[moment], &row[..]].concat()).collect();
@@ -163,16 +160,16 @@ impl<'t> LawChecker<'t> {
     }
 }
 
-fn is_broken(law: &Law, model: &mut EncodingModel<'_>) -> Result<bool, Unevaluable> {
+fn is_broken(law: &Law, model: &mut EncodingModel<'_>) -> Option<bool> {
     'matches: for binding in model.extensions(&law.premise, Vec::new())? {
         for case in law.cases.iter().cloned().filter_map(simplified) {
             if !model.extensions(&case, binding.clone())?.is_empty() {
                 continue 'matches;
             }
         }
-        return Ok(true);
+        return Some(true);
     }
-    Ok(false)
+    Some(false)
 }
 
 /// Returns in how many of the examined steps something arrives.

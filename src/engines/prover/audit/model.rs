@@ -5,9 +5,7 @@
 
 use super::evaluate::{ClauseEvaluator, Rows, TermValues};
 use crate::encoding::CopyClause;
-use crate::translate::rules::{
-    ClausalProgram, ClauseAtom, ClauseLiteral, PredicateId, PredicateKind,
-};
+use crate::translate::{ClausalProgram, ClauseAtom, ClauseLiteral, PredicateId, PredicateKind};
 use dedalus::program::Program;
 use petgraph::algo::tarjan_scc;
 use petgraph::graphmap::DiGraphMap;
@@ -16,11 +14,6 @@ use std::rc::Rc;
 
 /// A recursion that needs more rounds is not evaluated.
 const MAX_ROUNDS: usize = 64;
-
-/// A result depends on a free predicate without given rows, on a recursion that needs too many
-/// rounds, or on a clause that [cannot be evaluated](super::evaluate).
-#[derive(Clone, Copy, PartialEq)]
-pub(super) struct Unevaluable;
 
 /// The clauses of an [encoding](crate::encoding), indexed for evaluation.
 pub(super) struct IndexedEncoding {
@@ -46,7 +39,7 @@ impl IndexedEncoding {
             }
             clauses[clause.head.predicate].push((clause.head.arguments, clause.body));
         }
-        for (predicate, declaration) in PredicateId::enumerate(&rules.predicates) {
+        for (predicate, declaration) in rules.declarations() {
             if let PredicateKind::Aggregate(_, members) = declaration.kind {
                 graph.add_edge(predicate, members, ());
             }
@@ -63,6 +56,9 @@ impl IndexedEncoding {
 }
 
 /// The rows of the predicates of an encoding, which are computed on demand.
+///
+/// A result is `None` if it depends on a free predicate without given rows, on a recursion that
+/// needs too many rounds, or on a clause that [cannot be evaluated](super::evaluate).
 pub(super) struct EncodingModel<'m> {
     definitions: &'m IndexedEncoding,
     /// The program, with the network of this model.
@@ -71,7 +67,7 @@ pub(super) struct EncodingModel<'m> {
     constants: TermValues,
     /// Looks up the rows that the caller supplies, which override the definition of a predicate.
     given: &'m dyn Fn(PredicateId) -> Option<Rows>,
-    cache: BTreeMap<PredicateId, Result<Rc<Rows>, Unevaluable>>,
+    cache: BTreeMap<PredicateId, Option<Rc<Rows>>>,
 }
 
 impl<'m> EncodingModel<'m> {
@@ -85,21 +81,21 @@ impl<'m> EncodingModel<'m> {
     }
 
     /// Returns the rows of a copy. As everywhere in an encoding, `None` is the empty copy.
-    pub(super) fn rows_of_copy(&mut self, copy: Option<PredicateId>) -> Result<Rows, Unevaluable> {
-        let Some(copy) = copy else { return Ok(Rows::new()) };
+    pub(super) fn rows_of_copy(&mut self, copy: Option<PredicateId>) -> Option<Rows> {
+        let Some(copy) = copy else { return Some(Rows::new()) };
         self.rows(copy).map(Rc::unwrap_or_clone)
     }
 
     /// Whether a body has a match.
-    pub(super) fn has_match(&mut self, body: &[ClauseLiteral]) -> Result<bool, Unevaluable> {
-        Ok(!self.matches(body)?.is_empty())
+    pub(super) fn has_match(&mut self, body: &[ClauseLiteral]) -> Option<bool> {
+        Some(!self.matches(body)?.is_empty())
     }
 
     fn evaluator(&self) -> ClauseEvaluator<'m> {
         ClauseEvaluator { program: self.program, rules: &self.definitions.rules }
     }
 
-    fn matches(&mut self, body: &[ClauseLiteral]) -> Result<Vec<TermValues>, Unevaluable> {
+    fn matches(&mut self, body: &[ClauseLiteral]) -> Option<Vec<TermValues>> {
         self.extensions(body, self.constants.clone())
     }
 
@@ -108,19 +104,19 @@ impl<'m> EncodingModel<'m> {
         &mut self,
         body: &[ClauseLiteral],
         binding: TermValues,
-    ) -> Result<Vec<TermValues>, Unevaluable> {
+    ) -> Option<Vec<TermValues>> {
         let evaluator = self.evaluator();
-        let mut read = |predicate| self.rows(predicate).ok();
-        evaluator.matches(body, binding, &mut read).ok_or(Unevaluable)
+        let mut read = |predicate| self.rows(predicate);
+        evaluator.matches(body, binding, &mut read)
     }
 
-    fn rows(&mut self, predicate: PredicateId) -> Result<Rc<Rows>, Unevaluable> {
+    fn rows(&mut self, predicate: PredicateId) -> Option<Rc<Rows>> {
         if let Some(rows) = self.cache.get(&predicate) {
             return rows.clone();
         }
 
         if let Some(given) = (self.given)(predicate) {
-            self.cache.insert(predicate, Ok(Rc::new(given)));
+            self.cache.insert(predicate, Some(Rc::new(given)));
         } else if let Some(recursion) = self.definitions.recursions.get(&predicate) {
             self.find_fixpoint(recursion);
         } else {
@@ -135,7 +131,7 @@ impl<'m> EncodingModel<'m> {
     fn find_fixpoint(&mut self, recursion: &[PredicateId]) {
         let members: Vec<PredicateId> =
             recursion.iter().copied().filter(|&member| (self.given)(member).is_none()).collect();
-        self.cache.extend(members.iter().map(|&member| (member, Ok(Rc::default()))));
+        self.cache.extend(members.iter().map(|&member| (member, Some(Rc::default()))));
 
         for _ in 0..MAX_ROUNDS {
             let mut has_changed = false;
@@ -150,32 +146,32 @@ impl<'m> EncodingModel<'m> {
                 return;
             }
         }
-        self.cache.extend(members.iter().map(|&member| (member, Err(Unevaluable))));
+        self.cache.extend(members.iter().map(|&member| (member, None)));
     }
 
-    fn apply_definition(&mut self, predicate: PredicateId) -> Result<Rows, Unevaluable> {
+    fn apply_definition(&mut self, predicate: PredicateId) -> Option<Rows> {
         let IndexedEncoding { rules, clauses, .. } = self.definitions;
         let evaluator = self.evaluator();
-        match rules.predicates[predicate].kind {
+        match rules[predicate].kind {
             PredicateKind::Derived => {
                 let mut rows = Rows::new();
                 for (head, body) in &clauses[predicate] {
                     for binding in self.matches(body)? {
-                        rows.insert(evaluator.values(head, &binding).ok_or(Unevaluable)?);
+                        rows.insert(evaluator.values(head, &binding)?);
                     }
                 }
-                Ok(rows)
+                Some(rows)
             }
             PredicateKind::Aggregate(_, members) => {
-                evaluator.aggregate(predicate, &*self.rows(members)?).ok_or(Unevaluable)
+                evaluator.aggregate(predicate, &*self.rows(members)?)
             }
             PredicateKind::BuiltIn("node") => {
-                Ok(self.program.nodes.iter().map(|&node| vec![node]).collect())
+                Some(self.program.nodes.iter().map(|&node| vec![node]).collect())
             }
             PredicateKind::BuiltIn(_)
             | PredicateKind::Input
             | PredicateKind::Arbitrary
-            | PredicateKind::Subset => Err(Unevaluable),
+            | PredicateKind::Subset => None,
         }
     }
 }

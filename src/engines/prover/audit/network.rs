@@ -8,12 +8,10 @@
 use super::clauses;
 use super::transitions::TransitionChecker;
 use crate::instances::trace::RandomRun;
-use crate::translate::rules::PredicateStructure;
-use crate::translate::translate;
-use dedalus::program::RuleOrigin;
+use crate::translate::{PredicateStructure, translate};
 use dedalus::program::{
     Atom, Destination, Expr, Fact, Head, HeadTerm, InitialFact, Premises, Program, Relation,
-    RelationId, RelationKind, Rule, RuleKind, Term, Value, When,
+    RelationId, RelationKind, Rule, RuleKind, RuleOrigin, Term, Value, When,
 };
 use dedalus::source::Span;
 use rand::rngs::ChaCha8Rng;

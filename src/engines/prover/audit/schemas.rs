@@ -10,10 +10,8 @@ use crate::context::{Context, ProofTask, covers_fair_runs};
 use crate::instances::trace::{RANDOM_STEPS, RandomRun};
 use crate::meter::Meter;
 use crate::rations::ProofLimits;
-use crate::translate::rules::{
-    ClausalProgram, ClauseAtom, PredicateId, PredicateKind, TimeDomain, predicate_of,
-};
 use crate::translate::sorts::overloaded;
+use crate::translate::{ClausalProgram, ClauseAtom, PredicateKind, TimeDomain, predicate_of};
 use dedalus::program::{DeliveryOrder, Fact, Feature, NodeId, Program, Promise, RelationId, Value};
 use rand::rngs::ChaCha8Rng;
 use rand::{RngExt as _, SeedableRng as _};
@@ -92,9 +90,7 @@ fn axioms_with_trace(context: &Context<'_>, trace: &RandomRun) -> Vec<Axiom> {
     run.request_all_ever_axioms();
 
     let description = TraceEncoder::new(context.program, rules, &run, trace).into_axioms();
-    let all_predicates: BTreeSet<PredicateId> =
-        PredicateId::range(rules.predicates.len()).collect();
-    with_background_axioms(description, &run, &all_predicates)
+    with_background_axioms(description, &run, &rules.predicate_ids().collect())
 }
 
 /// Simulates a run, and returns a prefix of it. If the run becomes quiescent and the axioms about
@@ -300,14 +296,14 @@ impl<'e> TraceEncoder<'e> {
             alternatives.push(SmtTerm::equal_rows(&any_fact.arguments, &atom.arguments));
         }
 
-        let name = format!("snapshot.{}", self.rules.predicates[any_fact.predicate].name);
+        let name = format!("snapshot.{}", self.rules[any_fact.predicate].name);
         let premise = self.is_in_snapshot(&any_fact);
         let conclusion = SmtTerm::any(alternatives);
         Axiom::new(name, vec![Trigger::Present(premise.clone())], premise, conclusion)
     }
 
     fn is_in_snapshot(&self, atom: &ClauseAtom) -> SmtTerm {
-        match self.rules.predicates[atom.predicate].time {
+        match self.rules[atom.predicate].time {
             TimeDomain::Local => self.run.snapshot_shows(atom, &now()),
             TimeDomain::Static | TimeDomain::Global => self.run.holds(atom, &now()),
         }
@@ -368,7 +364,7 @@ impl<'e> TraceEncoder<'e> {
     /// Returns the atom for a fact whose first value is its location.
     fn atom(&mut self, fact: &Fact) -> ClauseAtom {
         let predicate = predicate_of(fact.relation);
-        let sorts = &self.rules.predicates[predicate].sorts;
+        let sorts = &self.rules[predicate].sorts;
         // Some predicates have no column for the location, so the columns are aligned at the end.
         let columns = fact.values.iter().rev().zip(sorts.iter().rev());
         let mut arguments: Vec<SmtTerm> =

@@ -4,7 +4,7 @@
 use crate::confluence::arguments::trusts_polarity;
 use crate::context::{Context, ProofTask};
 use crate::instances::trace::{MAX_ROUNDS, RandomRun, agree, facts_of};
-use crate::translate::rules::PredicateId;
+use crate::translate::PredicateId;
 use classifier::polarity::Settling;
 use dedalus::program::{Program, RelationId};
 use semantics::StepRecord;

@@ -2,12 +2,12 @@
 //! that the audit finds them.
 
 use super::{Audit, ProofOrigin, audit_proof, examine, network};
-use crate::ProofLimits;
 use crate::context::{Context, ProofTask};
+use crate::rations::ProofLimits;
 use crate::theory::RUNS;
-use crate::translate::rules::{NormalClause, PredicateStructure};
+use crate::translate::{NormalClause, PredicateStructure};
 use classifier::analyze;
-use dedalus::program::{Program, RuleKind};
+use dedalus::program::Program;
 use semantics::budget::Budget;
 
 /// All rules depend on `heavy`, which needs a weight from 51 to 89. But random instances only have
@@ -115,8 +115,7 @@ fn an_offer_that_its_own_input_disables_is_found() {
     // The clause of the offer must leave out `notin go()`, so put it back in.
     let spoil = |clauses: &mut Vec<NormalClause>| {
         let guard = clauses.last().expect("the whole body of the `may` rule").clone();
-        let offer =
-            clauses.iter_mut().find(|clause| clause.kind == RuleKind::Async).expect("the offer");
+        let offer = clauses.iter_mut().find(|clause| clause.is_async()).expect("the offer");
         offer.head.arguments = guard.head.arguments;
         offer.location = guard.location;
         offer.body = guard.body;

@@ -13,11 +13,13 @@ use super::evaluate::{ClauseEvaluator, Rows};
 use super::model::{EncodingModel, IndexedEncoding};
 use crate::axioms::now;
 use crate::instances::trace::RandomRun;
-use crate::system::{SymbolicSystem, Version};
-use crate::translate::rules::{
+use crate::system::SymbolicSystem;
+use crate::system::Version::{self, After, Before, Start};
+use crate::translate::{
     ArrivalKind, ClausalProgram, PredicateId, PredicateKind, TimeDomain, predicate_of,
 };
-use dedalus::program::cube::{Aspect, RelationAspect};
+use dedalus::program::cube::Aspect::{self, Ever, Flying, Kept, Latest, Plain};
+use dedalus::program::cube::RelationAspect;
 use dedalus::program::{Fact, Fault, NodeId, Program, RelationId, Value, When};
 use semantics::StepRecord;
 use semantics::snapshot::located;
@@ -34,15 +36,13 @@ pub(super) struct TransitionChecker {
 
 impl TransitionChecker {
     pub(super) fn new(program: &Program, rules: &ClausalProgram) -> Self {
-        let mut tables: Vec<RelationAspect> = PredicateId::range(program.relations.len())
-            .map(|relation| (Aspect::Plain, relation))
-            .collect();
+        let mut tables: Vec<RelationAspect> =
+            PredicateId::range(program.relations.len()).map(|relation| (Plain, relation)).collect();
         let system = SymbolicSystem::new(program, rules, &tables).or_else(|| {
             // Some observers have no transition system, such as one that reads `crashed`. No proof
             // can have used a system for them, so try again without them.
-            let is_global = |&(_, predicate): &RelationAspect| {
-                rules.predicates[predicate].time == TimeDomain::Global
-            };
+            let is_global =
+                |&(_, predicate): &RelationAspect| rules[predicate].time == TimeDomain::Global;
             tables.retain(|table| {
                 !is_global(table) || SymbolicSystem::new(program, rules, &[*table]).is_some()
             });
@@ -86,15 +86,14 @@ impl TransitionChecker {
     ) -> impl Iterator<Item = RelationId> {
         (0..program.relations.len() as u32).map(RelationId).filter(move |&relation| {
             let head_predicate = rules.head_predicate(predicate_of(relation));
-            let declaration = &rules.predicates[head_predicate];
-            let is_described = declaration.time == TimeDomain::Local
-                || self.system.tables.contains_key(&(Aspect::Plain, head_predicate));
+            let declaration = &rules[head_predicate];
+            let is_described =
+                declaration.is_local() || self.system.tables.contains_key(&(Plain, head_predicate));
             let is_lemma = rules.lemmas.iter().any(|(lemma, _)| *lemma == relation);
             let is_recorded = !is_lemma
                 && !program.is_built_in(relation)
                 && program.cancellation(relation).is_none();
-            let changes = declaration.kind == PredicateKind::Derived
-                && declaration.time != TimeDomain::Static;
+            let changes = declaration.is_derived() && !declaration.is_static();
             changes && is_described && is_recorded
         })
     }
@@ -109,8 +108,8 @@ impl TransitionChecker {
         let snapshot = trace.snapshots[0].as_ref()?;
 
         let mut given = static_rows(evaluator, snapshot);
-        for (predicate, copy) in self.system.state(Aspect::Kept, Version::Start) {
-            if rules.predicates[predicate].kind == PredicateKind::Input {
+        for (predicate, copy) in self.system.state(Kept, Start) {
+            if rules[predicate].is_input() {
                 given.insert(copy, evaluator.rows_among(predicate, snapshot).unwrap_or_default());
             }
         }
@@ -119,14 +118,11 @@ impl TransitionChecker {
 
         self.compared_relations(evaluator).find(|&relation| {
             let predicate = predicate_of(relation);
-            let is_local = rules.predicates[predicate].time == TimeDomain::Local;
-            let table = if is_local {
-                self.system.idle_table(predicate)
-            } else {
-                (Aspect::Plain, predicate)
-            };
-            let encoded = model.rows_of_copy(self.copy(table, Version::Start));
-            are_known_to_differ(encoded.ok(), evaluator.rows_among(predicate, snapshot))
+            let is_local = rules[predicate].is_local();
+            let table =
+                if is_local { self.system.idle_table(predicate) } else { (Plain, predicate) };
+            let encoded = model.rows_of_copy(self.copy(table, Start));
+            are_known_to_differ(encoded, evaluator.rows_among(predicate, snapshot))
         })
     }
 
@@ -145,9 +141,8 @@ impl TransitionChecker {
         self.add_restarts(evaluator, trace, index, &mut given);
         self.add_messages(&inbox, &mut given);
         // All other choices of the system, such as which messages are lost, are empty.
-        let is_choice = |copy: PredicateId| {
-            self.system.encoding.rules.predicates[copy].kind == PredicateKind::Subset
-        };
+        let is_choice =
+            |copy: PredicateId| self.system.encoding.rules[copy].kind == PredicateKind::Subset;
         let given_or_empty = |copy| match given.get(&copy) {
             None if is_choice(copy) => Some(Rows::new()),
             rows => rows.cloned(),
@@ -158,7 +153,7 @@ impl TransitionChecker {
         let mut model = EncodingModel::new(&self.definitions, program, constants, &given_or_empty);
 
         for (_, forbidden) in &self.system.encoding.forbidden {
-            if model.has_match(forbidden) == Ok(true) {
+            if model.has_match(forbidden) == Some(true) {
                 return Some("the steps that the network allows".to_string());
             }
         }
@@ -180,10 +175,9 @@ impl TransitionChecker {
         let ClauseEvaluator { program, rules } = evaluator;
         let predicate = predicate_of(relation);
         let head_predicate = rules.head_predicate(predicate);
-        let width = rules.predicates[head_predicate].sorts.len();
+        let width = rules[head_predicate].sorts.len();
         let mut differs_from = |aspect: Aspect, facts: &BTreeSet<Fact>| {
-            let Ok(rows) = model.rows_of_copy(self.copy((aspect, head_predicate), Version::After))
-            else {
+            let Some(rows) = model.rows_of_copy(self.copy((aspect, head_predicate), After)) else {
                 return false;
             };
             // A message in flight has further columns for its sender and its time.
@@ -194,28 +188,28 @@ impl TransitionChecker {
             )
         };
 
-        if rules.predicates[head_predicate].time == TimeDomain::Global {
-            return program.is_history(relation) && differs_from(Aspect::Plain, &expected.history);
+        if rules[head_predicate].time == TimeDomain::Global {
+            return program.is_history(relation) && differs_from(Plain, &expected.history);
         }
 
         let carries_wrongly = if rules.has_state(head_predicate) {
-            differs_from(Aspect::Kept, &expected.carried)
+            differs_from(Kept, &expected.carried)
         } else {
             expected.carried.iter().any(|fact| fact.relation == relation)
         };
         // The history before the step is given as empty.
-        let has_history = self.system.tables.contains_key(&(Aspect::Ever, head_predicate));
+        let has_history = self.system.tables.contains_key(&(Ever, head_predicate));
         carries_wrongly
             || (has_history
                 && differs_from(
-                    Aspect::Ever,
+                    Ever,
                     &program
                         .join_cells(expected.derived.union(&expected.carried))
                         .into_iter()
                         .collect(),
                 ))
-            || differs_from(Aspect::Latest, &expected.derived)
-            || differs_from(Aspect::Flying, &expected.in_flight)
+            || differs_from(Latest, &expected.derived)
+            || differs_from(Flying, &expected.in_flight)
     }
 
     /// Returns the rows of the copies that say what the actor has before a step, and what it
@@ -236,7 +230,7 @@ impl TransitionChecker {
         let history = history_after(program, &trace.steps[..index]);
 
         let mut given = static_rows(evaluator, derived);
-        for (predicate, declaration) in PredicateId::enumerate(&rules.predicates) {
+        for (predicate, declaration) in rules.declarations() {
             let mut give = |copy: Option<PredicateId>, facts: &BTreeSet<Fact>| {
                 if let Some(copy) = copy
                     && let Some(rows) = evaluator.rows_among(predicate, facts)
@@ -247,13 +241,13 @@ impl TransitionChecker {
 
             if rules.has_state(predicate) {
                 if declaration.time == TimeDomain::Global {
-                    give(self.copy((Aspect::Plain, predicate), Version::Before), &history);
+                    give(self.copy((Plain, predicate), Before), &history);
                 } else {
-                    give(self.copy((Aspect::Kept, predicate), Version::Before), &stored);
+                    give(self.copy((Kept, predicate), Before), &stored);
                 }
             }
             if declaration.arrival == Some(ArrivalKind::Timer) {
-                give(self.copy((Aspect::Flying, predicate), Version::Before), &timers);
+                give(self.copy((Flying, predicate), Before), &timers);
                 give(self.system.delivered.get(&predicate).copied(), &arriving);
             }
             // The batch also has the events of the step, which a run records only among its facts.
@@ -281,7 +275,7 @@ impl TransitionChecker {
             given.insert(self.system.batch[&restarts], only_actor.clone());
         }
         if let Some(restarted) = rules.restarted
-            && let Some(copy) = self.copy((Aspect::Kept, restarted), Version::Before)
+            && let Some(copy) = self.copy((Kept, restarted), Before)
             && trace.latest_step_of(node, index).is_some_and(ends_with_restart)
         {
             given.insert(copy, only_actor);
@@ -290,7 +284,7 @@ impl TransitionChecker {
 
     fn add_messages(&self, inbox: &Inbox, given: &mut GivenRows) {
         for message in inbox.waiting.iter().chain(&inbox.delivered) {
-            if let Some(copy) = self.copy((Aspect::Flying, message.predicate()), Version::Before) {
+            if let Some(copy) = self.copy((Flying, message.predicate()), Before) {
                 given.entry(copy).or_default().insert(message.row());
             }
         }
@@ -451,8 +445,8 @@ fn history_after(program: &Program, steps: &[StepRecord]) -> BTreeSet<Fact> {
 /// Returns the rows of the static relations among some facts, by their predicates.
 pub(super) fn static_rows(evaluator: ClauseEvaluator<'_>, facts: &BTreeSet<Fact>) -> GivenRows {
     let mut given = GivenRows::new();
-    for (predicate, declaration) in PredicateId::enumerate(&evaluator.rules.predicates) {
-        if declaration.time == TimeDomain::Static
+    for (predicate, declaration) in evaluator.rules.declarations() {
+        if declaration.is_static()
             && let Some(rows) = evaluator.rows_among(predicate, facts)
         {
             given.insert(predicate, rows);

@@ -5,9 +5,7 @@
 //! t, namely that q(n, x, Y) holds in step t − 1 for some Y.
 
 use super::{BodyFormula, BodyTime, RunSetting, SymbolicRun, integer_variable};
-use crate::translate::rules::{
-    ClauseLiteral, NormalClause, PredicateId, PredicateKind, TimeDomain,
-};
+use crate::translate::{ClauseLiteral, NormalClause, PredicateId, PredicateKind, TimeDomain};
 use dedalus::program::RuleKind;
 use itertools::Itertools;
 use smt::terms::{Axiom, AxiomSource, SmtTerm, Sort, Trigger};
@@ -62,10 +60,10 @@ impl SymbolicRun<'_> {
             }
             (RuleKind::Async, _) => return None,
             // A subset may lack a fact although the body of its clause holds.
-            _ if rules.predicates[head].kind == PredicateKind::Subset => return None,
+            _ if rules[head].kind == PredicateKind::Subset => return None,
             _ => self.holds(&clause.head, &time),
         };
-        let name = format!("rule.{}.{index}", rules.predicates[head].name);
+        let name = format!("rule.{}.{index}", rules[head].name);
         // The helper for a negation in a cube may only compare some of its columns, so we apply its
         // clause wherever the solver takes the head to be false.
         if !body.binds_all_in(&conclusion) {
@@ -90,7 +88,7 @@ impl SymbolicRun<'_> {
 
     /// Whether each fact of a predicate that is sent to a node also arrives.
     pub(super) fn is_always_delivered(&self, predicate: PredicateId) -> bool {
-        let predicate = &self.setting.rules.predicates[predicate];
+        let predicate = &self.rules[predicate];
         self.setting.is_fair
             && predicate.is_message_or_timer()
             && predicate.cancellations.is_empty()
@@ -124,14 +122,14 @@ impl SymbolicRun<'_> {
     }
 
     fn derives_history(&self, clause: &NormalClause) -> bool {
-        let head = &self.setting.rules.predicates[clause.head.predicate];
+        let head = &self.rules[clause.head.predicate];
         head.time == TimeDomain::Global && clause.location.is_some()
     }
 
     fn head_time(&self, clause: &NormalClause) -> HeadTime {
         if self.derives_history(clause) {
             HeadTime::OneAfter(position_before_step())
-        } else if clause.kind == RuleKind::Inductive {
+        } else if clause.is_inductive() {
             HeadTime::OneAfter(body_time())
         } else {
             HeadTime::At(body_time())
@@ -145,7 +143,7 @@ impl SymbolicRun<'_> {
         let mut body = BodyFormula::default();
 
         // The node and the time must exist.
-        let when = match self.setting.rules.predicates[clause.head.predicate].time {
+        let when = match self.rules[clause.head.predicate].time {
             TimeDomain::Static => {
                 if let Some(node) = &clause.location {
                     body.require(self.global("node", [node.clone()]));
@@ -179,8 +177,7 @@ impl SymbolicRun<'_> {
             Direction::Backward => body.conjuncts.push(self.is_step(node, &body_time())),
         }
 
-        let is_global =
-            |literal: &ClauseLiteral| self.setting.rules.time_of(literal) == TimeDomain::Global;
+        let is_global = |literal: &ClauseLiteral| self.rules.time_of(literal) == TimeDomain::Global;
         if self.derives_history(clause) || clause.body.iter().any(is_global) {
             let position = self.global("clock", [node.clone(), body_time()]);
             body.require(self.global("moment", [position_before_step()]));
@@ -192,7 +189,7 @@ impl SymbolicRun<'_> {
     /// over several steps is charged only at the clauses that lead to an earlier time.
     fn cause_cost(&self, clause: &NormalClause, read: PredicateId) -> u8 {
         let structure = self.setting.structure;
-        let reads_past = clause.kind != RuleKind::Deductive || self.derives_history(clause);
+        let reads_past = !clause.is_deductive() || self.derives_history(clause);
         let component =
             if reads_past { &structure.component } else { &structure.deductive_component };
         if component[read] == component[clause.head.predicate] { CYCLE_COST } else { 0 }

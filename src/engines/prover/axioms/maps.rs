@@ -6,12 +6,11 @@
 
 use super::values::apply_to_variables;
 use super::{BodyFormula, SymbolicRun, integer_variable};
-use crate::cubes::destructuring;
+use crate::cubes::{Destructor, destructuring};
 use crate::translate::joins::{JoinLeaf, LeafKind};
-use crate::translate::rules::{AggregateKind, ClausalProgram, PredicateId, PredicateKind};
-use crate::translate::sorts::{ValuePart, overloaded};
+use crate::translate::sorts::overloaded;
+use crate::translate::{AggregateKind, ClausalProgram, PredicateId, PredicateKind, ValuePart};
 use dedalus::function::Function;
-use dedalus::program::cube::Destructor;
 use smt::terms::{Axiom, FunctionSymbol, SmtTerm, Sort, Trigger};
 
 fn entry(key: &SmtTerm, value: &SmtTerm, map: &SmtTerm) -> SmtTerm {
@@ -112,8 +111,8 @@ impl SymbolicRun<'_> {
     /// If a predicate joins records or maps, states that the result has, at each leaf, the union or
     /// the best of what its parts have there.
     pub(super) fn join_axioms(&self, index: PredicateId) -> Vec<Axiom> {
-        let rules = self.setting.rules;
-        let predicate = &rules.predicates[index];
+        let rules = self.rules;
+        let predicate = &rules[index];
         let PredicateKind::Aggregate(AggregateKind::Join(lattice), parts) = predicate.kind else {
             return Vec::new();
         };

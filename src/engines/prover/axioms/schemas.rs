@@ -12,12 +12,10 @@ use super::clauses::source_comment;
 use super::scope::PredicateScope;
 use super::snapshots::SnapshotStep;
 use super::{BodyFormula, RunSetting, SymbolicRun, integer_variable};
-use crate::translate::rules::{
-    AggregateKind, ArrivalKind, PredicateId, PredicateKind, Statement, TimeDomain,
+use crate::translate::{
+    AggregateKind, ArrivalKind, PredicateId, PredicateKind, PredicateSet, Statement, TimeDomain,
 };
-use dedalus::program::RuleKind;
 use smt::terms::{Axiom, AxiomSource, SmtTerm};
-use std::collections::BTreeSet;
 
 /// The cost of explaining a carried fact by the previous step. It is high, because the step in
 /// which the fact became true usually says more.
@@ -31,8 +29,8 @@ impl SymbolicRun<'_> {
     ///
     /// Call this last, because it covers only the uses of [`Self::ever`] and
     /// [`Self::snapshot_shows`] so far.
-    pub(crate) fn axioms(&self, cone: &BTreeSet<PredicateId>) -> Vec<Axiom> {
-        let rules = self.setting.rules;
+    pub(crate) fn axioms(&self, cone: &PredicateSet) -> Vec<Axiom> {
+        let rules = self.rules;
         // Building these axioms adds to `used_in_snapshot` if a clause reads a snapshot, so it must
         // come before that set is tested.
         let predicate_axioms: Vec<Axiom> =
@@ -59,18 +57,14 @@ impl SymbolicRun<'_> {
 
     /// Instantiates schemas for a predicate, and names the axioms after it.
     fn instantiate_for(&self, predicate: PredicateId, schemas: &[&str]) -> Vec<Axiom> {
-        let suffix = format!(".{}", self.setting.rules.predicates[predicate].name);
+        let suffix = format!(".{}", self.rules[predicate].name);
         PredicateScope::new(self, predicate).instantiate(schemas, &suffix)
     }
 
     /// Returns the schemas about steps and positions.
-    fn time_schemas(
-        &self,
-        cone: &BTreeSet<PredicateId>,
-        reads_snapshot: bool,
-    ) -> Vec<&'static str> {
+    fn time_schemas(&self, cone: &PredicateSet, reads_snapshot: bool) -> Vec<&'static str> {
         let RunSetting { rules, is_fair, .. } = self.setting;
-        let mut predicates = cone.iter().map(|&index| &rules.predicates[index]);
+        let mut predicates = cone.iter().map(|&index| &rules[index]);
         let has_history =
             predicates.any(|predicate| predicate.time == TimeDomain::Global && predicate.is_kept);
 
@@ -99,8 +93,8 @@ impl SymbolicRun<'_> {
     }
 
     fn predicate_axioms(&self, index: PredicateId) -> Vec<Axiom> {
-        let rules = self.setting.rules;
-        let predicate = &rules.predicates[index];
+        let rules = self.rules;
+        let predicate = &rules[index];
         let schemas = match predicate.kind {
             PredicateKind::BuiltIn(_) => Vec::new(),
             PredicateKind::Aggregate(function, _) => self.aggregate_schemas(index, function),
@@ -129,13 +123,13 @@ impl SymbolicRun<'_> {
     /// Handles the few schemas whose cost depends on the predicate, or that a proof must report
     /// because they are not true of every run.
     fn adjust_cost_and_source(&self, axiom: &mut Axiom, schema: &str, index: PredicateId) {
-        let predicate = &self.setting.rules.predicates[index];
+        let predicate = &self.rules[index];
         match schema {
             "facts-have-causes" if self.setting.structure.is_carried[index] => {
                 axiom.cost =
                     if predicate.is_projection { PROJECTED_CAUSE_COST } else { CARRIED_CAUSE_COST };
             }
-            "copies-arrive-once" if predicate.arrival == Some(ArrivalKind::Message) => {
+            "copies-arrive-once" if predicate.is_message() => {
                 axiom.source = AxiomSource::NoDuplicates;
             }
             "one-input-in-all" => {
@@ -149,7 +143,7 @@ impl SymbolicRun<'_> {
 
     /// Returns the index of the assumption that a run takes at most one input of a predicate.
     fn single_input_assumption(&self, predicate: PredicateId) -> Option<usize> {
-        let mut assumptions = self.setting.rules.assumptions.iter();
+        let mut assumptions = self.rules.assumptions.iter();
         assumptions.position(
             |(_, statement)| matches!(statement, Statement::OneInput(offer) if *offer == predicate),
         )
@@ -158,7 +152,7 @@ impl SymbolicRun<'_> {
     /// Returns the schemas about how the facts of a predicate begin, last and end.
     fn fact_schemas(&self, index: PredicateId) -> Vec<&'static str> {
         let RunSetting { rules, structure, is_fair, .. } = self.setting;
-        let predicate = &rules.predicates[index];
+        let predicate = &rules[index];
         let grows = structure.grows[index];
 
         let mut schemas =
@@ -180,11 +174,11 @@ impl SymbolicRun<'_> {
         } else if grows {
             schemas.push("facts-stay");
         }
-        if is_fair && structure.is_finite[index] && grows && predicate.time == TimeDomain::Local {
+        if is_fair && structure.is_finite[index] && grows && predicate.is_local() {
             schemas.push("growing-relations-settle");
         }
 
-        if rules.clauses_of(index).any(|clause| clause.kind == RuleKind::Inductive) {
+        if rules.clauses_of(index).any(|clause| clause.is_inductive()) {
             schemas.push("steps-have-predecessors");
         }
         if is_fair && predicate.ends {
@@ -196,7 +190,7 @@ impl SymbolicRun<'_> {
     /// Returns the further schemas for a message, a timer or an offered input.
     fn arrival_schemas(&self, index: PredicateId) -> Vec<&'static str> {
         let RunSetting { rules, structure, is_fair, has_duplicates, .. } = self.setting;
-        let Some(arrival) = rules.predicates[index].arrival else { return Vec::new() };
+        let Some(arrival) = rules[index].arrival else { return Vec::new() };
         let mut schemas = vec!["arrivals-hold"];
 
         if arrival == ArrivalKind::Offer {
@@ -213,7 +207,7 @@ impl SymbolicRun<'_> {
         } else if !has_duplicates {
             schemas.push("copies-arrive-once");
         }
-        if rules.predicates.iter().any(|predicate| predicate.arrival == Some(ArrivalKind::Offer)) {
+        if rules.predicates.iter().any(|predicate| predicate.is_offer()) {
             schemas.push("messages-exclude-inputs");
         }
 
@@ -223,7 +217,7 @@ impl SymbolicRun<'_> {
                 schemas.push("late-messages-arrive-late");
             }
         }
-        if is_fair && structure.is_finite[index] && !rules.predicates[index].is_kept {
+        if is_fair && structure.is_finite[index] && !rules[index].is_kept {
             schemas.push("late-arrivals-are-sent-late");
         }
         schemas
@@ -257,12 +251,12 @@ impl SymbolicRun<'_> {
             "members-are-in-groups",
             "groups-have-only-members",
         ];
-        if self.setting.rules.predicates[index].time == TimeDomain::Static {
+        if self.rules[index].is_static() {
             if function == AggregateKind::Collection {
                 schemas.push("unions-are-sets");
             }
             // Among the few steps of an encoding, a quorum is static too, but it is no universe.
-            let is_in_step = self.setting.rules.predicates[index].is_encoded();
+            let is_in_step = self.rules[index].is_encoded();
             schemas.extend([
                 "groups-have-values",
                 if is_in_step { "other-groups-vary" } else { "static-groups-are-fixed" },
@@ -277,14 +271,14 @@ impl SymbolicRun<'_> {
     }
 
     /// Returns the axioms about the snapshot at [`now`](super::now).
-    fn snapshot_axioms(&self, cone: &BTreeSet<PredicateId>) -> Vec<Axiom> {
+    fn snapshot_axioms(&self, cone: &PredicateSet) -> Vec<Axiom> {
         let RunSetting { rules, structure, is_fair, is_cut_off, .. } = self.setting;
         let observed = self.used_in_snapshot.take();
 
         let mut axioms = Vec::new();
         for &predicate in cone {
             let mut schemas = Vec::new();
-            if is_cut_off && rules.predicates[predicate].arrival.is_some() {
+            if is_cut_off && rules[predicate].arrival.is_some() {
                 schemas.push("later-steps-are-idle");
             }
             if observed.contains(&predicate)
@@ -307,12 +301,12 @@ impl SymbolicRun<'_> {
     /// Returns the axioms that give [`Self::ever`] and [`Self::first_time`] their meaning.
     fn ever_axioms(&self, index: PredicateId) -> Vec<Axiom> {
         let RunSetting { rules, structure, is_fair, .. } = self.setting;
-        let predicate = &rules.predicates[index];
+        let predicate = &rules[index];
 
         let mut schemas = vec!["facts-hold-at-some-time"];
         if predicate.has_first_step() {
             schemas.extend(["facts-have-a-first-cause", "first-is-first"]);
-            if is_fair && structure.is_finite[index] && predicate.time == TimeDomain::Local {
+            if is_fair && structure.is_finite[index] && predicate.is_local() {
                 schemas.push("facts-begin-early");
             }
         }
@@ -322,8 +316,8 @@ impl SymbolicRun<'_> {
         axioms.into_iter().map(|axiom| axiom.because(AxiomSource::Runs, &comment)).collect()
     }
 
-    fn assumption_axioms(&self, index: usize, cone: &BTreeSet<PredicateId>) -> Vec<Axiom> {
-        let (_, statement) = &self.setting.rules.assumptions[index];
+    fn assumption_axioms(&self, index: usize, cone: &PredicateSet) -> Vec<Axiom> {
+        let (_, statement) = &self.rules.assumptions[index];
         let name = format!("assumption.{index}");
         let instantiate = |predicate, schemas: &[&str]| {
             PredicateScope::new(self, predicate).instantiate(schemas, &format!(".{index}"))
@@ -352,13 +346,13 @@ impl SymbolicRun<'_> {
         }
     }
 
-    fn serial_axioms(&self, cone: &BTreeSet<PredicateId>) -> Vec<Axiom> {
-        let rules = self.setting.rules;
+    fn serial_axioms(&self, cone: &PredicateSet) -> Vec<Axiom> {
+        let rules = self.rules;
         let sees_restarts = rules.restarted.is_some_and(|restarted| cone.contains(&restarted));
 
         let mut axioms = Vec::new();
         for &index in cone {
-            let predicate = &rules.predicates[index];
+            let predicate = &rules[index];
             if sees_restarts && predicate.arrival.is_some() {
                 axioms.extend(self.instantiate_for(index, &["recovery-steps-take-nothing"]));
             }
@@ -375,7 +369,7 @@ impl SymbolicRun<'_> {
         let mut schemas = vec!["rings-go-on", "rings-have-nodes", "rings-do-not-branch"];
 
         // The other schemas define `between`, which is about the first ring.
-        let earlier = &self.setting.rules.assumptions[..assumption];
+        let earlier = &self.rules.assumptions[..assumption];
         if !earlier.iter().any(|(_, statement)| matches!(statement, Statement::Ring(_))) {
             schemas.extend([
                 "successors-come-first",
@@ -389,8 +383,8 @@ impl SymbolicRun<'_> {
 
     /// Returns the axiom that two facts of one step are equal if they agree in the columns `key`.
     fn key_axiom(&self, name: String, predicate: PredicateId, key: &[usize]) -> Option<Axiom> {
-        let first = self.setting.rules.generic_atom(predicate, "X_");
-        let mut second = self.setting.rules.generic_atom(predicate, "Y_");
+        let first = self.rules.generic_atom(predicate, "X_");
+        let mut second = self.rules.generic_atom(predicate, "Y_");
         for &column in key {
             second.arguments[column] = first.arguments[column].clone();
         }

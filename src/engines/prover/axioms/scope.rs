@@ -5,11 +5,10 @@
 //! flattened form: a row begins with its location, and is followed by the time unless it is static.
 
 use super::{RunSetting, SymbolicRun, late, now};
-use crate::translate::rules::{
+use crate::translate::sorts::{overloaded, set_of};
+use crate::translate::{
     AggregateKind, ClauseAtom, Predicate, PredicateId, PredicateKind, Statement, TimeDomain,
 };
-use crate::translate::sorts::{overloaded, set_of};
-use dedalus::program::RuleKind;
 use smt::terms::{Axiom, SchemaScope, SmtTerm, Sort};
 
 /// The meaning of the schemas for one predicate, or for one sort of sets.
@@ -36,7 +35,7 @@ impl<'a, 's> PredicateScope<'a, 's> {
 
     /// Returns a scope for schemas that do not mention `r`, so that any predicate will do.
     pub(super) fn for_run(run: &'a SymbolicRun<'s>) -> Self {
-        Self::new(run, run.setting.rules.node)
+        Self::new(run, run.rules.node)
     }
 
     pub(super) fn for_cancellation(
@@ -57,7 +56,7 @@ impl<'a, 's> PredicateScope<'a, 's> {
     }
 
     fn predicate(&self) -> &Predicate {
-        &self.run.setting.rules.predicates[self.index]
+        &self.run.rules[self.index]
     }
 
     /// For an aggregate, returns the number of columns before its result.
@@ -73,7 +72,7 @@ impl<'a, 's> PredicateScope<'a, 's> {
         if let Some(sets) = &self.sets {
             sets.element.to_vec()
         } else if let Some(members) = self.predicate().members() {
-            self.run.setting.rules.predicates[members].sorts[self.key_width()..].to_vec()
+            self.run.rules[members].sorts[self.key_width()..].to_vec()
         } else {
             Vec::new()
         }
@@ -94,7 +93,7 @@ impl<'a, 's> PredicateScope<'a, 's> {
 
     /// Returns the formula that a predicate has a row at a time.
     fn holds(&self, predicate: PredicateId, row_and_time: &[SmtTerm]) -> SmtTerm {
-        let width = self.run.setting.rules.predicates[predicate].sorts.len();
+        let width = self.run.rules[predicate].sorts.len();
         let (row, time) = row_and_time.split_at(width);
         // A static predicate has no time, and ignores the one that it is given.
         let time = time.first().cloned().unwrap_or_else(late);
@@ -131,9 +130,9 @@ impl<'a, 's> PredicateScope<'a, 's> {
         if predicate.arrival.is_some() {
             arrivals.push(self.received(self.index, row_and_time.to_vec()));
         }
-        let clauses = self.run.setting.rules.clauses_of(self.index);
+        let clauses = self.run.rules.clauses_of(self.index);
         let derivations = clauses
-            .filter(|clause| clause.kind != RuleKind::Async)
+            .filter(|clause| !clause.is_async())
             .map(|clause| self.run.derives(clause, row, time.first(), None));
         SmtTerm::any(arrivals.into_iter().chain(derivations))
     }
@@ -147,8 +146,8 @@ impl<'a, 's> PredicateScope<'a, 's> {
         let [row @ .., sender, step] = arguments else {
             unreachable!("internal error: `is-sent` needs a sender and a step")
         };
-        let clauses = self.run.setting.rules.clauses_of(self.index);
-        let sending = clauses.filter(|clause| clause.kind == RuleKind::Async);
+        let clauses = self.run.rules.clauses_of(self.index);
+        let sending = clauses.filter(|clause| clause.is_async());
         SmtTerm::any(sending.map(|clause| self.run.derives(clause, row, Some(step), Some(sender))))
     }
 
@@ -162,7 +161,7 @@ impl<'a, 's> PredicateScope<'a, 's> {
     /// Returns the formula that the assumption `serial`, which must exist, covers a node.
     fn is_serial(&self, node: &SmtTerm) -> SmtTerm {
         // A `serial` without a list of roles and nodes covers every node.
-        for (_, statement) in &self.run.setting.rules.assumptions {
+        for (_, statement) in &self.run.rules.assumptions {
             if let Statement::Serial { roles, nodes } = statement {
                 let has_role =
                     roles.iter().map(|&role| self.holds(role, std::slice::from_ref(node)));
@@ -183,7 +182,7 @@ impl<'a, 's> PredicateScope<'a, 's> {
         }
 
         let may_arrive = |source: PredicateId| {
-            if rules.predicates[source].kind == PredicateKind::Arbitrary {
+            if rules[source].kind == PredicateKind::Arbitrary {
                 return SmtTerm::truth(true);
             }
             let payload =
@@ -235,9 +234,9 @@ impl SchemaScope for PredicateScope<'_, '_> {
     fn sorts(&self, name: &str) -> Vec<Sort> {
         let predicate = self.predicate();
         match name {
-            "Node" => vec![self.run.setting.rules.node_sort()],
+            "Node" => vec![self.run.rules.node_sort()],
             "Row" => predicate.sorts.clone(),
-            "Time" if predicate.time == TimeDomain::Static => Vec::new(),
+            "Time" if predicate.is_static() => Vec::new(),
             "Time" => vec![Sort::Int],
             "Key" => predicate.sorts[..self.key_width()].to_vec(),
             "Element" => self.element_sorts(),
@@ -256,7 +255,7 @@ impl SchemaScope for PredicateScope<'_, '_> {
             | "only-relation" | "next" | "during" => run.global(name, arguments),
             "late" => late(),
             "now" => now(),
-            "restarts" => match run.setting.rules.restarts {
+            "restarts" => match run.rules.restarts {
                 Some(restarts) => self.holds(restarts, &arguments),
                 None => SmtTerm::truth(false),
             },

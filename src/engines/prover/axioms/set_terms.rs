@@ -7,7 +7,7 @@
 
 use super::maps::{implication, is_in};
 use super::values::apply_to_variables;
-use crate::translate::rules::ClausalProgram;
+use crate::translate::ClausalProgram;
 use dedalus::function::Function;
 use smt::terms::{Axiom, FunctionSymbol, SmtTerm, Trigger};
 

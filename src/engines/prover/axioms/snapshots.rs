@@ -21,11 +21,11 @@
 //! from the real snapshots. This is harmless, because history does not read them, and a claim about
 //! snapshots is never used as a lemma or a hypothesis.
 
-use crate::translate::rules::{
-    AggregateKind, ClausalProgram, PredicateId, PredicateKind, PredicateStructure, TimeDomain,
+use crate::translate::{
+    AggregateKind, ClausalProgram, NormalClause, PredicateId, PredicateKind, PredicateSet,
+    PredicateStructure,
 };
-use dedalus::program::RuleKind;
-use std::collections::BTreeSet;
+use dedalus::graph::reachable;
 
 /// The step in which the snapshot of a counterexample reads a local predicate.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -47,7 +47,7 @@ impl PredicateStructure {
         predicate: PredicateId,
         is_fair: bool,
     ) -> SnapshotStep {
-        if rules.predicates[predicate].is_event {
+        if rules[predicate].is_event {
             return SnapshotStep::During;
         }
         let is_next_step_idle = !is_fair;
@@ -62,8 +62,8 @@ impl PredicateStructure {
     /// Whether *before* ≤ *during* ≤ *after*, so that a snapshot shows *after*. The order is that
     /// of sets of facts, or of the lattice if the relation has one.
     fn accumulates(&self, rules: &ClausalProgram, predicate: PredicateId) -> bool {
-        let derived = match rules.predicates[predicate].members() {
-            Some(parts) if rules.predicates[parts].is_part => parts,
+        let derived = match rules[predicate].members() {
+            Some(parts) if rules[parts].is_part => parts,
             _ => predicate,
         };
         self.grows[derived] && self.is_monotonic[derived]
@@ -80,27 +80,21 @@ impl PredicateStructure {
         rules: &ClausalProgram,
         predicate: PredicateId,
         is_late: bool,
-    ) -> BTreeSet<PredicateId> {
-        let mut worklist = vec![predicate];
-        let mut sources = BTreeSet::new();
-        while let Some(source) = worklist.pop() {
+    ) -> PredicateSet {
+        let changes = |&source: &PredicateId| {
             let has_settled = is_late && self.is_finite[source] && self.accumulates(rules, source);
-            let is_static = rules.predicates[source].time == TimeDomain::Static;
-            if has_settled || is_static || sources.contains(&source) {
-                continue;
-            }
-            sources.insert(source);
-
-            for clause in rules.clauses_of(source) {
-                if clause.kind == RuleKind::Deductive {
-                    worklist.extend(clause.body_predicates());
-                }
-            }
-            worklist.extend(rules.predicates[source].members());
-        }
+            !has_settled && !rules[source].is_static()
+        };
+        let mut sources = reachable(Some(predicate).filter(changes), |source| {
+            let deducing = rules.clauses_of(source).filter(|clause| clause.is_deductive());
+            deducing
+                .flat_map(NormalClause::body_predicates)
+                .chain(rules[source].members())
+                .filter(changes)
+        });
 
         sources.retain(|&source| {
-            let source = &rules.predicates[source];
+            let source = &rules[source];
             source.arrival.is_some() || source.kind == PredicateKind::Arbitrary
         });
         sources
@@ -109,7 +103,7 @@ impl PredicateStructure {
     /// Whether a snapshot may show a lattice value that no step has, as when it joins `{1}` from
     /// *during* with `{2}` from *after*.
     pub(crate) fn shows_joins(&self, rules: &ClausalProgram, predicate: PredicateId) -> bool {
-        match rules.predicates[predicate].kind {
+        match rules[predicate].kind {
             PredicateKind::Aggregate(AggregateKind::Collection | AggregateKind::Join(_), parts) => {
                 !self.grows[parts]
             }

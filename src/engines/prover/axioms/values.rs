@@ -1,12 +1,10 @@
 //! The axioms about values: constants, remainders, tuples and finite sets. They are the same for
 //! all runs.
 
-use super::SymbolicRun;
 use super::scope::PredicateScope;
-use super::{maps, set_terms};
-use crate::translate::rules::{ClauseConstant, TimeDomain};
+use super::{SymbolicRun, maps, set_terms};
 use crate::translate::sorts::overloaded;
-use crate::translate::{arithmetic, precedes};
+use crate::translate::{ClauseConstant, arithmetic, numbered_variables, precedes};
 use dedalus::program::Value;
 use dedalus::program::rule::BinaryOperator::{Divide, Multiply, Subtract};
 use itertools::Itertools as _;
@@ -36,7 +34,7 @@ impl SymbolicRun<'_> {
     /// Returns the axioms about the program's constants, and about the functions of values that
     /// occur in `query`.
     pub(crate) fn value_axioms(&self, query: &[Axiom]) -> Vec<Axiom> {
-        let rules = self.setting.rules;
+        let rules = self.rules;
         let mut axioms = symbol_axioms(&rules.constants);
         let mut functions = value_functions(query);
         for function in &functions {
@@ -77,7 +75,7 @@ impl SymbolicRun<'_> {
 
         let mut schemas = SET_SCHEMAS.to_vec();
         // Only a query about one step compares a set with its successor.
-        if self.setting.rules.predicates[self.setting.rules.step].time == TimeDomain::Static {
+        if self.rules[self.rules.step].is_static() {
             schemas.push("subsets-are-nearly-as-large");
         }
         if is_summed {
@@ -152,10 +150,8 @@ fn distinct(terms: &[SmtTerm]) -> SmtTerm {
 
 /// Applies a function to the variables `{prefix}0`, `{prefix}1`, and so on.
 pub(super) fn apply_to_variables(function: &FunctionSymbol, prefix: &str) -> SmtTerm {
-    let sorts = function.parameters.iter().enumerate();
-    let variables =
-        sorts.map(|(index, sort)| SmtTerm::variable(format!("{prefix}{index}"), sort.clone()));
-    SmtTerm::apply(&function.name, variables.collect(), function.result.clone())
+    let variables = numbered_variables(prefix, function.parameters.iter().cloned());
+    SmtTerm::apply(&function.name, variables, function.result.clone())
 }
 
 /// Returns an axiom without a premise, which is instantiated wherever all `triggers` occur.
@@ -218,8 +214,7 @@ fn tuples_are_no_constants(
 fn set_literal_axioms(constructor: &FunctionSymbol) -> Vec<Axiom> {
     let set = apply_to_variables(constructor, "x");
     let listed = set.parts();
-    let contains =
-        |element: &SmtTerm| overloaded("in", vec![element.clone(), set.clone()], Sort::Bool);
+    let contains = |element: &SmtTerm| maps::is_in(element, &set);
 
     // The size is only bounded, because listed elements may be equal.
     let size = overloaded("size", vec![set.clone()], Sort::Int);
@@ -237,8 +232,7 @@ fn set_literal_axioms(constructor: &FunctionSymbol) -> Vec<Axiom> {
             SmtTerm::any(listed.iter().map(|term| term.clone().equals(element.clone())));
         let name = format!("lists-have-no-others.{}", constructor.name);
         let triggers = vec![Trigger::Present(contains(&element))];
-        let premise = contains(&element);
-        axioms.push(Axiom::new(name, triggers, premise, is_listed));
+        axioms.push(Axiom::new(name, triggers, contains(&element), is_listed));
     }
     axioms
 }

@@ -3,10 +3,9 @@
 
 use super::parse::{Command, Section, parse_sections};
 use super::{CertificateContents, CertificateFlaw, CertificateQuery, Header, Method, Origin};
-use crate::claims::lemma::{self, Lemma, Spreading};
-use crate::claims::outline::Outline;
-use crate::claims::strengthen::Strengthening;
-use crate::claims::{ClaimEvidence, ClaimId, Ledger, ProofClaim};
+use crate::claims::{
+    ClaimEvidence, ClaimId, Ledger, Lemma, Outline, ProofClaim, Spreading, Strengthening, lemma,
+};
 use crate::confluence::Dataflow;
 use crate::confluence::arguments::argument_from;
 use crate::context::{Context, ProofTask};
@@ -16,7 +15,7 @@ use crate::rations::ProofLimits;
 use crate::rule::{Prover, Query};
 use crate::rules::catch_up::can_compare_runs;
 use crate::support::{Justification, ProvedGoal, Support, follow_proof};
-use crate::translate::rules::{PredicateId, TimeDomain};
+use crate::translate::PredicateId;
 use classifier::proof_rule::ProofRule;
 use petgraph::algo::has_path_connecting;
 use petgraph::graphmap::DiGraphMap;
@@ -149,10 +148,7 @@ impl AttemptChecker<'_> {
         let Prover { context, ledger, .. } = &self.prover;
         let rules = &context.rules;
         let is_local = |index: PredicateId| {
-            rules
-                .predicates
-                .get(index.index())
-                .is_some_and(|predicate| predicate.time == TimeDomain::Local)
+            rules.predicates.get(index.index()).is_some_and(|predicate| predicate.is_local())
         };
         let is_stated = |claim: ClaimId| claim.index() < self.stated_count;
 

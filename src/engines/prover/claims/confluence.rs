@@ -1,9 +1,8 @@
 //! The claims about two runs into which a proof of confluence is divided.
 
 use super::{ClaimId, Ledger, ProofClaim};
-use crate::translate::rules::PredicateId;
+use crate::translate::{PredicateId, PredicateSet};
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeSet;
 
 /// A statement about any two fair runs without faults, which have the same instance, inputs and
 /// choices.
@@ -80,7 +79,7 @@ impl ConfluenceClaim {
 /// Stored predicates that change together.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Machine {
-    pub predicates: BTreeSet<PredicateId>,
+    pub predicates: PredicateSet,
     /// The number of leading columns, including the location, for each value of which there is a
     /// separate machine, such as one for each sender. Their sorts are the same in all predicates.
     pub key_width: usize,

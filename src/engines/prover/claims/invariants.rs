@@ -1,9 +1,8 @@
 //! Reads claims and lemmas as *invariants*: cubes that no reachable state matches.
 
 use super::{ClaimId, Ledger, ProofClaim};
-use crate::cubes;
-use crate::translate::rules::{ClausalProgram, TimeDomain, predicate_of};
-use dedalus::program::cube::{Aspect, Cube};
+use crate::cubes::{self, Aspect, Cube};
+use crate::translate::{ClausalProgram, TimeDomain, predicate_of};
 use dedalus::program::{HintKind, PropertyKind};
 
 /// A lemma whose proof may use those that stand before it, in the same state. It is a hint about
@@ -38,7 +37,7 @@ impl Ledger<'_> {
                 if predicate != predicate_of(property.relation) {
                     return None;
                 }
-                match self.context.rules.predicates[predicate].time {
+                match self.context.rules[predicate].time {
                     TimeDomain::Local => (Aspect::Latest, predicate),
                     TimeDomain::Static | TimeDomain::Global => (Aspect::Plain, predicate),
                 }
@@ -55,7 +54,7 @@ impl Ledger<'_> {
     }
 
     /// If a claim is a lemma about static relations, returns the cube from which it should follow.
-    pub(crate) fn static_cube(&self, claim: ClaimId) -> Option<&Cube> {
+    fn static_cube(&self, claim: ClaimId) -> Option<&Cube> {
         self.context.rules.static_lemmas.get(&self.property_of(claim)?.relation)
     }
 
@@ -98,9 +97,9 @@ impl Ledger<'_> {
 /// that changes.
 fn with_prophecy(mut cube: Cube, rules: &ClausalProgram) -> Cube {
     let changing = cube.present.iter_mut().filter(|((aspect, _), _)| *aspect == Aspect::Ever);
-    let views = changing.skip(1).filter(|((_, predicate), _)| {
-        rules.is_view(*predicate) && !rules.predicates[*predicate].is_event
-    });
+    let views = changing
+        .skip(1)
+        .filter(|((_, predicate), _)| rules.is_view(*predicate) && !rules[*predicate].is_event);
     if let Some(((aspect, _), _)) = views.last() {
         *aspect = Aspect::Sometime;
     }

@@ -1,11 +1,10 @@
 //! Lemmas about whole runs, and how to read a cube as one.
 
-use crate::cubes::{self, CubeTerms, only_compares};
-use crate::translate::rules::{
-    ClausalProgram, ClauseAtom, ClauseLiteral, NormalClause, PredicateId, PredicateKind, TimeDomain,
+use crate::cubes::Aspect::{Earlier, Ever, Flying, Kept, Latest, Once, Plain, Sent, Sometime};
+use crate::cubes::{self, Cube, CubeTerms, only_compares};
+use crate::translate::{
+    ClausalProgram, ClauseAtom, ClauseBody, ClauseLiteral, NormalClause, PredicateId, TimeDomain,
 };
-use dedalus::program::RuleKind;
-use dedalus::program::cube::{Aspect, Cube};
 use itertools::Itertools as _;
 use smt::terms::SmtTerm;
 
@@ -17,7 +16,7 @@ pub(crate) struct Lemma {
     /// Atoms at the node of the subject that hold in its step or before.
     pub earlier: Vec<ClauseAtom>,
     /// The other literals. Their atoms mean "at some time".
-    pub body: Vec<ClauseLiteral>,
+    pub body: ClauseBody,
     /// Whether negated local atoms mean "not up to the subject" instead of "at no time". The body
     /// then has more matches, so the lemma says more.
     pub looks_back: bool,
@@ -37,7 +36,7 @@ pub(crate) struct Spreading {
 impl Lemma {
     /// Returns the lemma that forbids a body. The subject is its first positive atom that can
     /// change.
-    pub(crate) fn new(rules: &ClausalProgram, mut body: Vec<ClauseLiteral>) -> Lemma {
+    pub(crate) fn new(rules: &ClausalProgram, mut body: ClauseBody) -> Lemma {
         let subject_index = body.iter().position(|literal| {
             matches!(literal, ClauseLiteral::Positive(_))
                 && rules.time_of(literal) != TimeDomain::Static
@@ -74,7 +73,7 @@ impl Lemma {
 /// first atom can prove. The cube may come from a certificate, so it is not trusted.
 pub(crate) fn lemma(cube: &Cube, rules: &ClausalProgram) -> Option<Lemma> {
     let &((first_aspect, _), _) = cube.present.first()?;
-    if first_aspect != Aspect::Plain || !is_positive(cube) || cube.is_about_states() {
+    if first_aspect != Plain || !is_positive(cube) || cube.is_about_states() {
         return None;
     }
     for (_, predicate) in cubes::tables(cube) {
@@ -89,7 +88,7 @@ pub(crate) fn lemma(cube: &Cube, rules: &ClausalProgram) -> Option<Lemma> {
     for &((aspect, predicate), ref row) in &cube.present {
         let arguments = terms.row((aspect, predicate), row)?;
         let atom = ClauseAtom { predicate, arguments };
-        if aspect == Aspect::Earlier {
+        if aspect == Earlier {
             earlier.push(atom);
         } else {
             body.push(ClauseLiteral::Positive(atom));
@@ -110,31 +109,26 @@ fn is_positive(cube: &Cube) -> bool {
 /// they can only have arrived. A fact that only `@next` rules derive was `kept` before its step,
 /// but it need not stay, so it can be combined only with static facts.
 pub(crate) fn implied_lemma(invariant: &Cube, rules: &ClausalProgram) -> Option<Lemma> {
-    let is_static = |predicate: PredicateId| rules.predicates[predicate].time == TimeDomain::Static;
+    let is_static = |predicate: PredicateId| rules[predicate].is_static();
     let changing_count =
         cubes::tables(invariant).filter(|&(_, predicate)| !is_static(predicate)).count();
     let occurrences = invariant.variables().into_iter().counts();
 
     let mut cube = invariant.clone();
     for ((aspect, predicate), row) in &mut cube.present {
-        let declaration = &rules.predicates[*predicate];
+        let declaration = &rules[*predicate];
         let has_only = |is_allowed: fn(&NormalClause) -> bool| {
-            declaration.kind == PredicateKind::Derived
-                && rules.clauses_of(*predicate).all(is_allowed)
+            declaration.is_derived() && rules.clauses_of(*predicate).all(is_allowed)
         };
         let is_implied = match aspect {
-            Aspect::Plain | Aspect::Ever => true,
-            Aspect::Sent => has_only(|clause| clause.kind == RuleKind::Async),
-            Aspect::Kept if declaration.is_kept => true,
-            Aspect::Kept => {
+            Plain | Ever => true,
+            Sent => has_only(|clause| clause.is_async()),
+            Kept if declaration.is_kept => true,
+            Kept => {
                 changing_count == 1
-                    && has_only(|clause| {
-                        clause.kind == RuleKind::Inductive || clause.step == Some(1)
-                    })
+                    && has_only(|clause| clause.is_inductive() || clause.step == Some(1))
             }
-            Aspect::Earlier | Aspect::Latest | Aspect::Flying | Aspect::Sometime | Aspect::Once => {
-                false
-            }
+            Earlier | Latest | Flying | Sometime | Once => false,
         };
         let stamp = row.split_off(declaration.sorts.len());
         let ignores_stamp =
@@ -142,7 +136,7 @@ pub(crate) fn implied_lemma(invariant: &Cube, rules: &ClausalProgram) -> Option<
         if !is_implied || !ignores_stamp {
             return None;
         }
-        *aspect = Aspect::Plain;
+        *aspect = Plain;
     }
     lemma(&cube, rules)
 }

@@ -2,7 +2,7 @@
 
 use super::{ClaimId, Refutations};
 use crate::system::SymbolicSystem;
-use crate::translate::rules::ProofAssumption;
+use crate::translate::ProofAssumption;
 use dedalus::program::cube::Cube;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};

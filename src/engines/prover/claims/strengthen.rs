@@ -11,10 +11,9 @@
 //! Soundness does not depend on these heuristics, because the property still needs a query of its
 //! own, which may use the lemmas once they are proved.
 
-use super::lemma::Lemma;
-use super::{ClaimId, Ledger, ProofClaim};
+use super::{ClaimId, Ledger, Lemma, ProofClaim};
 use crate::context::Context;
-use crate::translate::rules::{ClausalProgram, ClauseLiteral, TimeDomain};
+use crate::translate::{ClausalProgram, ClauseLiteral, TimeDomain};
 use dedalus::program::PropertyKind;
 
 /// How much more than a property its lemmas may say.
@@ -96,8 +95,7 @@ fn can_forget_snapshot(
     match literal {
         ClauseLiteral::Positive(atom) => {
             let stays_true = is_static || structure.grows[atom.predicate];
-            rules.predicates[atom.predicate].has_first_step()
-                && (stays_true || mode == Strengthening::Loose)
+            rules[atom.predicate].has_first_step() && (stays_true || mode == Strengthening::Loose)
         }
         ClauseLiteral::Negative(_) => is_static || negates_local_facts(rules, literal),
         ClauseLiteral::Test(_) | ClauseLiteral::Match { .. } => true,

@@ -5,17 +5,13 @@
 //! facts in finitely many steps only.
 
 use super::Dataflow;
-use crate::claims::confluence::ConfluenceClaim::{self, *};
-use crate::claims::confluence::{Machine, TableClaim};
-use crate::claims::{ClaimEvidence, ClaimId, Ledger};
-use crate::translate::rules::{
-    ClauseLiteral, PredicateId, PredicateKind, TimeDomain, predicate_of,
-};
-use crate::translate::views::{Views, basis};
+use crate::claims::ConfluenceClaim::{self, *};
+use crate::claims::{ClaimEvidence, ClaimId, Ledger, Machine, TableClaim};
+use crate::translate::{PredicateId, PredicateKind, TimeDomain, Views, basis, predicate_of};
 use classifier::Polarity;
 use classifier::proof_rule::ProofRule;
 use dedalus::plant_bug;
-use dedalus::program::{Feature, Program, RelationId, RuleKind};
+use dedalus::program::{Feature, Program, RelationId};
 use itertools::Itertools as _;
 use std::collections::BTreeSet;
 
@@ -108,11 +104,7 @@ impl Dataflow<'_> {
             Ever(predicate) | Late(predicate) if self.structure.is_deterministic[predicate] => {
                 vec![because("it depends on nothing that arrives", [])]
             }
-            Ever(predicate) | Late(predicate)
-                if self.rules.predicates[predicate].time != TimeDomain::Local =>
-            {
-                Vec::new()
-            }
+            Ever(predicate) | Late(predicate) if !self.rules[predicate].is_local() => Vec::new(),
             Ever(predicate) => self.arguments_for_ever(predicate),
             Late(predicate) => self.arguments_for_late(predicate),
             Best(..) | Sequence(_) | SameSends(_) | SentOnce(_) | Table(_) | Unique(..) => {
@@ -201,7 +193,7 @@ impl Dataflow<'_> {
         plant_bug!(self.context.omitted, "no cycle", is_acyclic = true);
 
         let is_computed = |&member: &PredicateId| {
-            let declaration = &self.rules.predicates[member];
+            let declaration = &self.rules[member];
             matches!(declaration.kind, PredicateKind::Derived | PredicateKind::Aggregate(..))
                 && !declaration.is_kept
                 && declaration.arrival.is_none()
@@ -226,7 +218,7 @@ impl Dataflow<'_> {
 
         let mut arguments = vec![because("late steps agree", [Late(predicate)])];
         if self.structure.grows[predicate] {
-            let position = usize::from(!self.rules.predicates[predicate].is_kept);
+            let position = usize::from(!self.rules[predicate].is_kept);
             arguments.insert(position, because("it only grows", [Ever(predicate)]));
         }
 
@@ -270,14 +262,14 @@ impl Dataflow<'_> {
         let width = machine.key_width;
         let reads_machine = |predicate| !self.sources([predicate]).is_disjoint(&machine.predicates);
         let passes_key_on = |view: PredicateId| {
-            let declaration = &self.rules.predicates[view];
+            let declaration = &self.rules[view];
             let is_grouped_by_key =
                 declaration.members().is_none() || declaration.sorts.len() > width;
             is_grouped_by_key
                 && self.rules.clauses_of(view).all(|clause| {
                     let key = clause.head.arguments.get(..width);
-                    let atoms = clause.body.iter().filter_map(ClauseLiteral::atom);
-                    let mut of_machine = atoms.filter(|atom| reads_machine(atom.predicate));
+                    let mut of_machine =
+                        clause.atoms().filter(|atom| reads_machine(atom.predicate));
                     of_machine.all(|atom| key.is_some() && atom.arguments.get(..width) == key)
                 })
         };
@@ -294,7 +286,7 @@ impl Dataflow<'_> {
     fn is_only_stored(&self, predicate: PredicateId) -> bool {
         plant_bug!(self.context.omitted, "only stored", return true);
         let mut clauses = self.rules.clauses_of(predicate);
-        clauses.all(|clause| clause.kind == RuleKind::Inductive || clause.step == Some(1))
+        clauses.all(|clause| clause.is_inductive() || clause.step == Some(1))
     }
 
     fn machines_that_store(&self, predicate: PredicateId) -> Vec<Machine> {
@@ -313,13 +305,13 @@ impl Dataflow<'_> {
     /// Returns `Best` for a table whose last column makes progress, and whose others are its key.
     pub(crate) fn best_claim(&self, claim: &TableClaim) -> Option<ConfluenceClaim> {
         let (column, direction) = claim.progress?;
-        let last = self.rules.predicates[claim.table].sorts.len() - 1;
+        let last = self.rules[claim.table].sorts.len() - 1;
         (column == last && claim.key.len() == last).then_some(Best(claim.table, direction))
     }
 
     fn is_finite(&self, predicate: PredicateId) -> bool {
         plant_bug!(self.context.omitted, "stops growing", return true);
-        self.rules.predicates[predicate].time != TimeDomain::Global
+        self.rules[predicate].time != TimeDomain::Global
             && self.rules.are_finite(&[predicate].into(), &self.rules.brief_predicates())
     }
 

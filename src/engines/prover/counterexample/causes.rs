@@ -11,7 +11,7 @@
 
 use super::printer::ModelPrinter;
 use super::{CandidateCounterexample, CounterexampleLine, MAX_LINES, symbol_and_predicate};
-use crate::translate::rules::{ClausalProgram, PredicateKind};
+use crate::translate::ClausalProgram;
 use dedalus::program::Program;
 use smt::instantiation::{ModelFact, PartialModel};
 
@@ -63,8 +63,7 @@ impl Node {
         }
         Some(Node {
             fact: printer.show_fact(predicate, &fact.arguments)?,
-            is_unexplained: !fact.is_explained
-                && rules.predicates[predicate].kind != PredicateKind::Input,
+            is_unexplained: !fact.is_explained && !rules[predicate].is_input(),
             causes: Vec::new(),
         })
     }

@@ -5,13 +5,11 @@
 //! use. A set or a map is printed with the members that the model mentions, so different values can
 //! look alike. Primes then tell them apart, as in `{v1}` and `{v1}'`.
 
-use crate::cubes::{self, NumericFacts};
-use crate::translate::names::user_relation;
-use crate::translate::rules::{
-    AggregateKind, ClausalProgram, PredicateId, PredicateKind, STAMP, predicate_of,
+use crate::cubes::{self, NumericFacts, RelationAspect};
+use crate::translate::{
+    AggregateKind, ClassIndex, ClausalProgram, PredicateId, PredicateKind, STAMP, ValuePart,
+    predicate_of, user_relation,
 };
-use crate::translate::sorts::{ClassIndex, ValuePart};
-use dedalus::program::cube::RelationAspect;
 use dedalus::program::{Feature, Program, Spelling};
 use itertools::Itertools as _;
 use smt::instantiation::{ModelFact, PartialModel};
@@ -91,7 +89,7 @@ impl<'m> ModelPrinter<'m> {
         predicate: PredicateId,
         arguments: &[i64],
     ) -> Option<String> {
-        let predicate = &self.rules.predicates[predicate];
+        let predicate = &self.rules[predicate];
         let columns = predicate.classes.iter().zip(arguments);
         let mut names: Vec<String> =
             columns.map(|(&class, &value)| self.name_value(class, value)).collect();
@@ -119,7 +117,7 @@ impl<'m> ModelPrinter<'m> {
     ) -> Option<String> {
         let (aspect, predicate) = table;
         let known_as = predicate_of(user_relation(self.program, self.rules, predicate)?);
-        let width = self.rules.predicates[predicate].sorts.len();
+        let width = self.rules[predicate].sorts.len();
 
         // The row of a message continues with its sender and its position. The position matters
         // only for `fifo`, and to tell copies apart.
@@ -134,7 +132,7 @@ impl<'m> ModelPrinter<'m> {
             columns.map(|((class, _), &value)| self.name_value(class, value)).collect();
 
         // A part of a set is printed as a singleton.
-        if self.rules.predicates[known_as].kind
+        if self.rules[known_as].kind
             == PredicateKind::Aggregate(AggregateKind::Collection, predicate)
         {
             names[width - 1] = format!("{{{}}}", names[width - 1]);

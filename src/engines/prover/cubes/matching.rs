@@ -4,9 +4,8 @@
 //! A model has only integers, so simulated values are mapped to integers too. Matches only guide
 //! guesses and explanations, so no proof depends on that mapping.
 
-use super::CubeComparison;
-use crate::translate::rules::{ClausalProgram, PredicateId};
-use dedalus::program::cube::{Aspect, Cube, Destructor, Operand, RelationAspect};
+use super::{Aspect, Cube, CubeComparison, Destructor, Operand, RelationAspect};
+use crate::translate::{ClausalProgram, PredicateId};
 use dedalus::program::{Comparator, Value};
 use dedalus::value::CompoundShape;
 use smt::instantiation::PartialModel;
@@ -71,7 +70,7 @@ impl NumericFacts {
                 && entry.value == 1
             {
                 for (&table, &copy) in copies {
-                    if rules.predicates[copy].name == name {
+                    if rules[copy].name == name {
                         facts.add(table, entry.arguments.to_vec());
                     }
                 }

@@ -1,11 +1,9 @@
 //! Prints cubes in the syntax of lemmas, so that users can paste them into their programs.
 
-use super::tables;
-use crate::translate::names::remembered_message;
-use crate::translate::rules::{
-    AggregateKind, ClausalProgram, PredicateId, PredicateKind, predicate_of,
+use super::{Aspect, Cube, Destructor, Operand, RelationAspect, tables};
+use crate::translate::{
+    AggregateKind, ClausalProgram, PredicateId, PredicateKind, predicate_of, remembered_message,
 };
-use dedalus::program::cube::{Aspect, Cube, Destructor, Operand, RelationAspect};
 use dedalus::program::{Expr, HeadTerm, Program, RelationId, Rule, Spelling, Term, VariableId};
 use itertools::Itertools as _;
 use std::collections::BTreeMap;
@@ -58,13 +56,10 @@ fn with_whole_values(mut cube: Cube, rules: &ClausalProgram) -> Cube {
     let mut rewrite = |((aspect, predicate), mut row): (RelationAspect, Vec<Operand>)| {
         let mut literals = Cube::default();
         let merged = rules.merged_from(predicate).unwrap_or(predicate);
-        if rules.predicates[merged].kind
-            == PredicateKind::Aggregate(AggregateKind::Collection, predicate)
-        {
+        if rules[merged].kind == PredicateKind::Aggregate(AggregateKind::Collection, predicate) {
             last_variable += 1;
             let set = Operand::Variable(last_variable);
-            let element =
-                std::mem::replace(&mut row[rules.predicates[merged].sorts.len() - 1], set);
+            let element = std::mem::replace(&mut row[rules[merged].sorts.len() - 1], set);
             literals.patterns.push((Destructor::Member, vec![set, element]));
         }
         literals.present.push(((aspect, merged), row));
@@ -151,7 +146,7 @@ pub(crate) fn show_atom(
         return if sender == "_" { atom } else { format!("{atom} from {sender}") };
     }
 
-    let width = rules.predicates[predicate].sorts.len();
+    let width = rules[predicate].sorts.len();
     let stamp: String = std::iter::zip(STAMP_KEYWORDS, columns.split_off(width))
         .filter(|(_, text)| text != "_")
         .map(|(keyword, text)| format!(" {keyword} {text}"))
@@ -175,7 +170,7 @@ pub(crate) fn show_atom(
     let name = match relation {
         Some(relation) => &relation.name,
         None if predicate == rules.node => "node",
-        None => &rules.predicates[predicate].name,
+        None => &rules[predicate].name,
     };
     format!("{}{name}({}){stamp}", aspect.prefix(), columns.join(", "))
 }
@@ -227,11 +222,11 @@ fn column_name<'p>(
     predicate: PredicateId,
     column: usize,
 ) -> &'p str {
-    let width = rules.predicates[predicate].sorts.len();
+    let width = rules[predicate].sorts.len();
     if column >= width {
         return STAMP_VARIABLES[column - width];
     }
-    let Some(relation) = rules.predicates[predicate].relation else { return "N" };
+    let Some(relation) = rules[predicate].relation else { return "N" };
 
     // Columns are counted from the end, because only some atoms start with a location.
     let from_end = width - 1 - column;

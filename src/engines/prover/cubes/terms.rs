@@ -3,13 +3,11 @@
 //! A body has no quantifier under a negation, so each negated conjunction gets a helper predicate.
 //! For example, `p(X), notin (q(Y), X < Y)` becomes `p(X), notin h(X)` with `h(X) :- q(Y), X < Y`.
 
-use super::{Column, CubeComparison, only_compares};
+use super::{Column, Cube, CubeComparison, Destructor, Operand, RelationAspect, only_compares};
 use crate::encoding::{PredicateCopy, StepEncoding};
-use crate::translate::compare;
-use crate::translate::rules::{ClausalProgram, ClauseLiteral};
-use crate::translate::sorts::{ValuePart, overloaded};
-use dedalus::program::cube::Operand::{self, Constant, Plus, Remainder, Variable};
-use dedalus::program::cube::{Cube, Destructor, RelationAspect};
+use crate::translate::sorts::overloaded;
+use crate::translate::{ClausalProgram, ClauseBody, ClauseLiteral, ValuePart, compare};
+use dedalus::program::cube::Operand::{Constant, Plus, Remainder, Variable};
 use dedalus::program::{Comparator, Value};
 use smt::terms::{SmtTerm, Sort};
 use std::collections::{BTreeMap, BTreeSet};
@@ -106,7 +104,7 @@ impl<'t> CubeTerms<'t> {
         encoding: &mut StepEncoding,
         name: &str,
         copy_of: &dyn Fn(RelationAspect) -> PredicateCopy,
-    ) -> Vec<ClauseLiteral> {
+    ) -> ClauseBody {
         self.encode_scope(self.cube, BTreeSet::new(), encoding, name, copy_of)
             .expect("internal error: a cube that does not fit")
     }
@@ -119,11 +117,11 @@ impl<'t> CubeTerms<'t> {
         encoding: &mut StepEncoding,
         name: &str,
         copy_of: &dyn Fn(RelationAspect) -> PredicateCopy,
-    ) -> Option<Vec<ClauseLiteral>> {
+    ) -> Option<ClauseBody> {
         bound.extend(scope.bound_variables());
         let mut body = Vec::new();
         for (table, row) in &scope.present {
-            body.push(encoding.has(copy_of(*table).as_ref(), &self.row(*table, row)?));
+            body.push(encoding.has(copy_of(*table), &self.row(*table, row)?));
         }
         body.extend(self.conditions(scope)?);
 
@@ -155,7 +153,7 @@ impl<'t> CubeTerms<'t> {
 
     /// Returns the literals of a scope that need no predicate: its patterns and its comparisons,
     /// even negated ones.
-    pub(crate) fn conditions(&self, scope: &Cube) -> Option<Vec<ClauseLiteral>> {
+    pub(crate) fn conditions(&self, scope: &Cube) -> Option<ClauseBody> {
         let mut literals = Vec::new();
         for (destructor, row) in &scope.patterns {
             let columns = pattern_columns(*destructor, row, &self.columns, self.rules)?;

@@ -7,12 +7,11 @@ use super::{
     CopyClause, EncodedFacts, PredicateCopy, StepEncoding, equal, guarded, insert_copy,
     simplified_clauses,
 };
-use crate::translate::rules::{
-    ClauseAtom, ClauseLiteral, NormalClause, PredicateId, PredicateKind,
+use crate::translate::{
+    ClauseAtom, ClauseLiteral, NormalClause, PredicateId, PredicateKind, PredicateSet,
 };
 use dedalus::program::RuleKind;
 use smt::terms::SmtTerm;
-use std::collections::BTreeSet;
 
 /// What a step derives. The copies in `facts` and `carried` may also have facts at other nodes than
 /// the one that takes the step, and these mean nothing.
@@ -37,7 +36,7 @@ impl StepEncoding {
         guard: &ClauseAtom,
         state: &EncodedFacts,
         batch: &EncodedFacts,
-        cone: &BTreeSet<PredicateId>,
+        cone: &PredicateSet,
     ) -> EncodedStep {
         let structure = self.structure.clone();
         let mut order: Vec<PredicateId> =
@@ -74,7 +73,7 @@ impl StepEncoding {
         &mut self,
         guard: &ClauseAtom,
         state: &EncodedFacts,
-        cone: &BTreeSet<PredicateId>,
+        cone: &PredicateSet,
     ) -> EncodedStep {
         self.step(guard, state, &EncodedFacts::new(), cone)
     }
@@ -155,7 +154,7 @@ impl StepEncoder<'_> {
 
     fn define_recursive(&mut self, predicate: PredicateId) {
         let copy = self.facts[&predicate];
-        let kind = self.encoding.program.predicates[predicate].kind;
+        let kind = self.encoding.program[predicate].kind;
         if let PredicateKind::Aggregate(function, members) = kind {
             // Without members, the copy stays as it was declared, which is empty.
             if let Some(&members_copy) = self.facts.get(&members) {
@@ -188,7 +187,7 @@ impl StepEncoder<'_> {
 
     fn define_carried(&mut self, predicate: PredicateId) -> PredicateCopy {
         let mut clauses = Vec::new();
-        if self.encoding.program.predicates[predicate].is_kept {
+        if self.encoding.program[predicate].is_kept {
             clauses.extend(self.import_clause(predicate, &self.facts));
         }
         clauses.extend(self.rule_clauses(predicate, RuleKind::Inductive));

@@ -5,14 +5,12 @@
 //! needs.
 
 use super::routine::{Templates, with_test};
-use crate::cubes;
-use crate::translate::rules::{
-    AggregateKind, ArrivalKind, ClausalProgram, PredicateId, PredicateKind,
+use crate::cubes::{self, Aspect, Cube, Destructor, RelationAspect};
+use crate::translate::{
+    AggregateKind, ClassIndex, ClausalProgram, PredicateId, PredicateKind, ValuePart,
 };
-use crate::translate::sorts::{ClassIndex, ValuePart};
 use dedalus::program::Comparator::{Eq, Le, Lt};
 use dedalus::program::cube::Operand::Variable;
-use dedalus::program::cube::{Aspect, Cube, Destructor, RelationAspect};
 use itertools::{Itertools as _, iproduct};
 
 /// Values are taken apart to this depth, which reaches the dots in a set of rows.
@@ -24,7 +22,7 @@ impl Templates<'_> {
     pub(super) fn add_clock_bounds(&mut self, tables: &[PredicateId]) {
         let rules = self.rules;
         let is_clock = |&table: &PredicateId| {
-            let Some((last, key)) = rules.predicates[table].classes.split_last() else {
+            let Some((last, key)) = rules[table].classes.split_last() else {
                 return false;
             };
             rules.numbers.contains(last) && key.iter().all(|&class| class == rules.node_class)
@@ -32,7 +30,7 @@ impl Templates<'_> {
         let clocks = Vec::from_iter(tables.iter().copied().filter(is_clock));
 
         for table in self.tables_and_messages() {
-            let classes = &rules.predicates[table.1].classes;
+            let classes = &rules[table.1].classes;
             let payload = Vec::from_iter(classes.iter().copied().enumerate().skip(1));
             self.bound_stamps(&cubes::any_fact(rules, table), &payload, &clocks);
         }
@@ -42,7 +40,7 @@ impl Templates<'_> {
     pub(super) fn add_owner_bounds(&mut self) {
         let rules = self.rules;
         let copies = self.tables_and_messages();
-        for (lattice, declaration) in PredicateId::enumerate(&rules.predicates) {
+        for (lattice, declaration) in rules.declarations() {
             let is_stored = declaration.members().is_some_and(|parts| rules.has_state(parts));
             let is_max =
                 matches!(declaration.kind, PredicateKind::Aggregate(AggregateKind::Greatest, _));
@@ -53,7 +51,7 @@ impl Templates<'_> {
             }
 
             for &table in [(Aspect::Kept, lattice)].iter().chain(&copies) {
-                if rules.predicates[table.1].classes == declaration.classes {
+                if rules[table.1].classes == declaration.classes {
                     let payload =
                         Vec::from_iter(declaration.classes.iter().copied().enumerate().skip(1));
                     self.bound_stamps(&cubes::any_fact(rules, table), &payload, &[lattice]);
@@ -75,11 +73,8 @@ impl Templates<'_> {
 
         let tables = self.tables_and_messages();
         for (&first, &second) in iproduct!(&tables, &tables) {
-            let classes = &rules.predicates[first.1].classes;
-            if first > second
-                || classes.len() <= 2
-                || *classes != rules.predicates[second.1].classes
-            {
+            let classes = &rules[first.1].classes;
+            if first > second || classes.len() <= 2 || *classes != rules[second.1].classes {
                 continue;
             }
             let candidates = classes
@@ -92,8 +87,8 @@ impl Templates<'_> {
 
     fn tables_and_messages(&self) -> Vec<RelationAspect> {
         let mut tables = Vec::new();
-        for (predicate, declaration) in PredicateId::enumerate(&self.rules.predicates) {
-            let is_message = declaration.arrival == Some(ArrivalKind::Message);
+        for (predicate, declaration) in self.rules.declarations() {
+            let is_message = declaration.is_message();
             if declaration.is_located && (is_message || self.rules.has_state(predicate)) {
                 tables.push((if is_message { Aspect::Sent } else { Aspect::Kept }, predicate));
             }
@@ -118,7 +113,7 @@ impl Templates<'_> {
 
         let nodes = siblings.iter().filter(|(_, class)| *class == rules.node_class);
         for (&(node, _), &(number, class), &clock) in iproduct!(nodes, siblings, clocks) {
-            let classes = &rules.predicates[clock].classes;
+            let classes = &rules[clock].classes;
             let mut own_entry = vec![Variable(node); classes.len() - 1];
             own_entry.push(Variable(fresh));
             let mut both = context.clone();
@@ -161,7 +156,7 @@ fn reused_stamp(
     let offset = rules.columns(first).len();
     let mut row = Vec::from_iter((offset..offset + rules.columns(second).len()).map(Variable));
     row[stamp] = Variable(stamp);
-    let others = (1..rules.predicates[first.1].classes.len()).filter(|&column| column != stamp);
+    let others = (1..rules[first.1].classes.len()).filter(|&column| column != stamp);
     let tests = others.map(|column| (Eq, Variable(column), row[column])).collect();
 
     let mut cube = cubes::any_fact(rules, first);

@@ -17,13 +17,13 @@
 mod conditions;
 
 use super::Vocabulary;
-use crate::cubes::{self, CubeMatcher, NumericFacts};
+use crate::cubes::{
+    self, Aspect, Cube, CubeMatcher, Destructor, NumericFacts, Operand, RelationAspect,
+};
 use crate::encoding::EncodedFacts;
-use crate::translate::rules::{ClausalProgram, STAMP, TimeDomain};
-use crate::translate::sorts::{ClassIndex, ValuePart};
+use crate::translate::{ClassIndex, ClausalProgram, STAMP, ValuePart};
 use conditions::Condition;
 use dedalus::program::Comparator;
-use dedalus::program::cube::{Aspect, Cube, Destructor, Operand, RelationAspect};
 use itertools::Itertools as _;
 use semantics::budget::Budget;
 use std::collections::BTreeSet;
@@ -381,9 +381,7 @@ impl<'g> Generalizer<'g> {
 
         // A cube of static facts alone is rejected, because some instance may combine these facts
         // although no sample does.
-        let is_static = |(_, predicate): RelationAspect| {
-            self.rules.predicates[predicate].time == TimeDomain::Static
-        };
+        let is_static = |(_, predicate): RelationAspect| self.rules[predicate].is_static();
         if cubes::tables(&cube).all(is_static) {
             return None;
         }

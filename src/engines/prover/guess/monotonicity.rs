@@ -5,14 +5,12 @@
 //! Kondo derives similar *monotonicity invariants* from annotated types (Zhang et al., OSDI 2024).
 
 use super::routine::{Templates, with_test};
-use crate::cubes;
-use crate::translate::rules::{ArrivalKind, PredicateId};
+use crate::cubes::{self, Aspect, Cube, RelationAspect};
+use crate::translate::{Predicate, PredicateId, PredicateSet};
 use dedalus::program::Comparator::{Le, Lt};
 use dedalus::program::cube::Operand::Variable;
-use dedalus::program::cube::{Aspect, Cube, RelationAspect};
 use itertools::Itertools as _;
 use smt::terms::Sort;
-use std::collections::BTreeSet;
 
 /// An ordered column of a table.
 #[derive(Clone, Copy)]
@@ -26,11 +24,7 @@ struct OrderedColumn {
 
 impl Templates<'_> {
     /// Compares the values of `tables` with each other, and with those of messages and `events`.
-    pub(super) fn add_monotonicity(
-        &mut self,
-        tables: &[PredicateId],
-        events: &BTreeSet<PredicateId>,
-    ) {
+    pub(super) fn add_monotonicity(&mut self, tables: &[PredicateId], events: &PredicateSet) {
         let stored = self.ordered_columns(tables.iter().map(|&table| (Aspect::Kept, table)));
         for (left, right) in stored.iter().cartesian_product(&stored) {
             if left.table == right.table && left.class == right.class && left.index != right.index {
@@ -39,9 +33,7 @@ impl Templates<'_> {
             }
         }
 
-        let messages = self
-            .rules
-            .predicates_where(|predicate| predicate.arrival == Some(ArrivalKind::Message));
+        let messages = self.rules.predicates_where(Predicate::is_message);
         let sent = messages.map(|message| (Aspect::Sent, message));
         let mut bounded = Vec::new();
         for past in
@@ -71,7 +63,7 @@ impl Templates<'_> {
     fn ordered_columns(&self, tables: impl Iterator<Item = RelationAspect>) -> Vec<OrderedColumn> {
         let mut columns = Vec::new();
         for table @ (aspect, predicate) in tables {
-            let declaration = &self.rules.predicates[predicate];
+            let declaration = &self.rules[predicate];
             let owner = if aspect == Aspect::Sent { declaration.classes.len() } else { 0 };
             for (index, &class) in declaration.classes.iter().enumerate() {
                 if declaration.sorts[index] == Sort::Int && class != self.rules.node_class {

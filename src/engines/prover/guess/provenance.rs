@@ -6,15 +6,11 @@
 //! 2025).
 
 use super::routine::{ClauseReader, Templates, with_test};
-use crate::cubes;
-use crate::translate::rules::{
-    ArrivalKind, ClausalProgram, ClauseLiteral, NormalClause, PredicateId, PredicateKind,
-    TimeDomain,
-};
+use crate::cubes::Aspect::{self, Ever, Flying, Kept, Plain, Sent};
+use crate::cubes::{self, Cube, Operand, RelationAspect};
+use crate::translate::{ClausalProgram, NormalClause, PredicateId, PredicateSet};
 use dedalus::program::Comparator::Ne;
-use dedalus::program::RuleKind;
-use dedalus::program::cube::Operand::{self, Constant, Variable};
-use dedalus::program::cube::{Aspect, Cube, RelationAspect};
+use dedalus::program::cube::Operand::{Constant, Variable};
 use itertools::Itertools as _;
 use std::collections::BTreeSet;
 
@@ -29,22 +25,18 @@ type CubeAtom = (RelationAspect, Vec<Operand>);
 impl Templates<'_> {
     /// Links the facts of a state to their causes, and events to their effects. `events` are the
     /// predicates that may be read with `ever`. A chain of causes ends at the `inputs`.
-    pub(super) fn add_provenance(
-        &mut self,
-        events: &BTreeSet<PredicateId>,
-        inputs: &BTreeSet<PredicateId>,
-    ) {
+    pub(super) fn add_provenance(&mut self, events: &PredicateSet, inputs: &PredicateSet) {
         let rules = self.rules;
-        for (predicate, declaration) in PredicateId::enumerate(&rules.predicates) {
+        for (predicate, declaration) in rules.declarations() {
             if events.contains(&predicate) && inputs.contains(&predicate) {
-                self.add_given_sources((Aspect::Ever, predicate));
+                self.add_given_sources((Ever, predicate));
             } else if events.contains(&predicate) {
-                self.add_sources((Aspect::Ever, predicate), events);
+                self.add_sources((Ever, predicate), events);
             }
-            if declaration.arrival == Some(ArrivalKind::Message) {
-                self.add_sources((Aspect::Sent, predicate), events);
+            if declaration.is_message() {
+                self.add_sources((Sent, predicate), events);
             } else if declaration.relation.is_some() && rules.has_state(predicate) {
-                self.add_sources((Aspect::Kept, predicate), events);
+                self.add_sources((Kept, predicate), events);
             }
         }
         for clause in &rules.clauses {
@@ -57,12 +49,9 @@ impl Templates<'_> {
     fn add_given_sources(&mut self, table: RelationAspect) {
         let rules = self.rules;
         let assumed = BTreeSet::from_iter(rules.predicates_in_assumptions());
-        let is_given = |predicate: PredicateId| {
-            rules.predicates[predicate].time == TimeDomain::Static && assumed.contains(&predicate)
-        };
-        for source in
-            sources(rules, table, |predicate| is_given(predicate).then_some(Aspect::Plain))
-        {
+        let is_given =
+            |predicate: PredicateId| rules[predicate].is_static() && assumed.contains(&predicate);
+        for source in sources(rules, table, |predicate| is_given(predicate).then_some(Plain)) {
             // A source with a column that the table lacks would add little.
             let width = rules.columns(table).len();
             if source.1.iter().all(|column| column.variable() < Some(width)) {
@@ -72,15 +61,11 @@ impl Templates<'_> {
     }
 
     /// Adds each source that all facts of a table have, and the most precise choice among events.
-    fn add_sources(&mut self, table: RelationAspect, events: &BTreeSet<PredicateId>) {
+    fn add_sources(&mut self, table: RelationAspect, events: &PredicateSet) {
         self.add_given_sources(table);
         let mut sources = sources(self.rules, table, |predicate| {
-            let is_message = self.rules.predicates[predicate].arrival == Some(ArrivalKind::Message);
-            if events.contains(&predicate) {
-                Some(Aspect::Ever)
-            } else {
-                is_message.then_some(Aspect::Sent)
-            }
+            let is_message = self.rules[predicate].is_message();
+            if events.contains(&predicate) { Some(Ever) } else { is_message.then_some(Sent) }
         });
         let width = self.rules.columns(table).len();
         let is_shared =
@@ -89,7 +74,7 @@ impl Templates<'_> {
         sources.retain(|source| !self.is_loose(table, source));
         sources.retain(|source| !self.add_first(self.lacks_all(table, vec![source.clone()])));
 
-        sources.retain(|((aspect, _), _)| *aspect == Aspect::Ever);
+        sources.retain(|((aspect, _), _)| *aspect == Ever);
 
         for index in (0..sources.len()).rev() {
             let others = [&sources[..index], &sources[index + 1..]].concat();
@@ -106,10 +91,7 @@ impl Templates<'_> {
     /// solver would invent these, and then look for their sources in turn.
     fn is_loose(&self, table: RelationAspect, (source, row): &CubeAtom) -> bool {
         let values = |(_, predicate): RelationAspect| {
-            self.rules.predicates[predicate]
-                .classes
-                .iter()
-                .positions(|&class| class != self.rules.node_class)
+            self.rules[predicate].classes.iter().positions(|&class| class != self.rules.node_class)
         };
         let width = self.rules.columns(table).len();
         let forgets = values(table).any(|column| !row.contains(&Variable(column)));
@@ -122,7 +104,7 @@ impl Templates<'_> {
     fn lacks_all(&self, table: RelationAspect, sources: Vec<CubeAtom>) -> Vec<Cube> {
         let cube = Cube { absent: sources, ..cubes::any_fact(self.rules, table) };
         let mut variants = vec![cube.clone()];
-        for (column, &class) in self.rules.predicates[table.1].classes.iter().enumerate() {
+        for (column, &class) in self.rules[table.1].classes.iter().enumerate() {
             if cube.absent.iter().any(|(_, row)| row.contains(&Variable(column))) {
                 let constants =
                     self.rules.constants.iter().filter(|constant| constant.class == class);
@@ -144,7 +126,7 @@ fn sources(
     aspect_of: impl Fn(PredicateId) -> Option<Aspect>,
 ) -> Vec<CubeAtom> {
     let (_, start) = table;
-    let identity = (0..rules.predicates[start].sorts.len()).map(Some).collect();
+    let identity = (0..rules[start].sorts.len()).map(Some).collect();
     let mut worklist = causes(rules, &(start, identity));
     let mut visited = BTreeSet::new();
     let mut found = Vec::new();
@@ -191,9 +173,9 @@ fn joined((predicate, left): &Flow, (other, right): &Flow) -> Option<Flow> {
 
 /// Returns the atoms that pass some of the values, other than just the location, to a fact.
 fn causes(rules: &ClausalProgram, (predicate, columns): &Flow) -> Vec<Flow> {
-    if let Some(members) = rules.predicates[*predicate].members() {
+    if let Some(members) = rules[*predicate].members() {
         let mut key = columns[..columns.len() - 1].to_vec();
-        key.resize(rules.predicates[members].sorts.len(), None);
+        key.resize(rules[members].sorts.len(), None);
         return vec![(members, key)];
     }
 
@@ -208,13 +190,13 @@ fn causes(rules: &ClausalProgram, (predicate, columns): &Flow) -> Vec<Flow> {
                 .filter(|&(argument, _)| argument == term)
                 .find_map(|(_, &column)| column)
         };
-        for atom in clause.body.iter().filter_map(ClauseLiteral::positive_atom) {
-            let read = &rules.predicates[atom.predicate];
+        for atom in clause.positive_atoms() {
+            let read = &rules[atom.predicate];
             let origins = Vec::from_iter(atom.arguments.iter().map(origin));
-            let is_given = read.kind == PredicateKind::Input && !rules.is_role(atom.predicate);
+            let is_given = read.is_input() && !rules.is_role(atom.predicate);
             let passes_values = origins[usize::from(read.is_located)..].iter().any(Option::is_some);
             let is_signal = columns.len() == 1 && read.is_event;
-            if (read.time == TimeDomain::Local || is_given) && (passes_values || is_signal) {
+            if (read.is_local() || is_given) && (passes_values || is_signal) {
                 flows.push((atom.predicate, origins));
             }
         }
@@ -229,10 +211,10 @@ fn causes(rules: &ClausalProgram, (predicate, columns): &Flow) -> Vec<Flow> {
 pub(super) fn missing_effect(
     rules: &ClausalProgram,
     clause: &NormalClause,
-    events: &BTreeSet<PredicateId>,
+    events: &PredicateSet,
 ) -> Option<Cube> {
     let trigger = rules.sole_trigger(clause)?;
-    let head = &rules.predicates[clause.head.predicate];
+    let head = &rules[clause.head.predicate];
     let is_kept = head.is_kept && head.relation.is_some();
     if !events.contains(&trigger.predicate) || !(is_kept || events.contains(&clause.head.predicate))
     {
@@ -240,14 +222,14 @@ pub(super) fn missing_effect(
     }
 
     let mut reader = ClauseReader::new(rules);
-    let mut cube = Cube { present: vec![reader.atom(Aspect::Ever, trigger)?], ..Cube::default() };
+    let mut cube = Cube { present: vec![reader.atom(Ever, trigger)?], ..Cube::default() };
     cube.conjoin(reader.static_part(clause));
-    let (ever, mut row) = reader.atom(Aspect::Ever, &clause.head)?;
+    let (ever, mut row) = reader.atom(Ever, &clause.head)?;
     cube.absent.push((ever, row.clone()));
 
-    if clause.kind == RuleKind::Async {
-        let flying = (Aspect::Flying, clause.head.predicate);
-        cube.present.push(((Aspect::Plain, rules.node), vec![row[0]]));
+    if clause.is_async() {
+        let flying = (Flying, clause.head.predicate);
+        cube.present.push(((Plain, rules.node), vec![row[0]]));
         row.extend(reader.wildcards().take(rules.columns(flying).len() - row.len()));
         cube.absent.push((flying, row));
     }

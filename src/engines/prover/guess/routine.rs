@@ -5,16 +5,15 @@
 //! They come from a fixed list of templates, and simulated states discard the false ones. Like any
 //! other cube, each is proved if a proof uses it.
 
-use crate::cubes::{self, CubeMatcher, NumericFacts};
-use crate::translate::rules::{
-    AggregateKind, ArrivalKind, ClausalProgram, ClauseAtom, ClauseLiteral, NormalClause,
-    PredicateId, PredicateKind, STAMP, TimeDomain,
+use crate::cubes::Aspect::{self, Flying, Kept, Plain, Sent};
+use crate::cubes::{self, Cube, CubeMatcher, Destructor, NumericFacts, Operand, RelationAspect};
+use crate::translate::{
+    AggregateKind, ArrivalKind, ClassIndex, ClausalProgram, ClauseAtom, ClauseLiteral,
+    NormalClause, PredicateId, PredicateKind, STAMP, TimeDomain, ValuePart,
 };
-use crate::translate::sorts::{ClassIndex, ValuePart};
 use dedalus::program::Comparator::{self, Eq, Lt, Ne};
-use dedalus::program::cube::Operand::{self, Constant, Variable};
-use dedalus::program::cube::{Aspect, Cube, Destructor, RelationAspect};
-use dedalus::program::{RuleKind, Value};
+use dedalus::program::Value;
+use dedalus::program::cube::Operand::{Constant, Variable};
 use smt::terms::{SmtOperator, SmtTerm, TermHead};
 
 /// Templates are simple, so this many states are enough to test them.
@@ -34,14 +33,14 @@ impl<'t> Templates<'t> {
 
     pub(super) fn add_all(&mut self) {
         let rules = self.rules;
-        for (predicate, declaration) in PredicateId::enumerate(&rules.predicates) {
-            if declaration.time == TimeDomain::Local && rules.has_state(predicate) {
-                self.add_types((Aspect::Kept, simulated(rules, predicate)));
+        for (predicate, declaration) in rules.declarations() {
+            if declaration.is_local() && rules.has_state(predicate) {
+                self.add_types((Kept, simulated(rules, predicate)));
             }
             match declaration.arrival {
-                Some(ArrivalKind::Timer) => self.add_types((Aspect::Flying, predicate)),
+                Some(ArrivalKind::Timer) => self.add_types((Flying, predicate)),
                 Some(ArrivalKind::Message) => {
-                    self.add_types((Aspect::Sent, predicate));
+                    self.add_types((Sent, predicate));
                     self.add_one_per_step(predicate);
                 }
                 Some(ArrivalKind::Offer) | None => {}
@@ -52,7 +51,7 @@ impl<'t> Templates<'t> {
             if clause.step == Some(1) {
                 self.add_first(lasting_rows(clause, rules));
             }
-            if clause.kind == RuleKind::Async {
+            if clause.is_async() {
                 self.add_first(send_markers(clause, rules));
             }
         }
@@ -118,10 +117,9 @@ impl<'t> Templates<'t> {
     fn add_type(&mut self, context: &Cube, variable: usize, class: ClassIndex) {
         let rules = self.rules;
         if class == rules.node_class {
-            let roles = PredicateId::range(rules.predicates.len())
-                .filter(|&predicate| rules.is_role(predicate));
+            let roles = rules.predicate_ids().filter(|&predicate| rules.is_role(predicate));
             let lacks = |role| Cube {
-                absent: vec![((Aspect::Plain, role), vec![Variable(variable)])],
+                absent: vec![((Plain, role), vec![Variable(variable)])],
                 ..context.clone()
             };
             let is_location = variable == 0;
@@ -161,22 +159,17 @@ impl<'t> Templates<'t> {
 
     /// Says that a step sends a node only one message of a relation.
     fn add_one_per_step(&mut self, message: PredicateId) {
-        let table = (Aspect::Flying, message);
-        let width = self.rules.predicates[message].sorts.len();
+        let table = (Flying, message);
+        let width = self.rules[message].sorts.len();
         let stamped_width = self.rules.columns(table).len();
         let payload =
             (1..width).map(|column| (Eq, Variable(column), Variable(stamped_width + column)));
         let is_same = Cube { tests: payload.collect(), ..Cube::default() };
         if width > 1 {
-            let to_anyone = cubes::pair(
-                self.rules,
-                (Aspect::Sent, message),
-                Aspect::Sent,
-                &[width, width + 1],
-                Vec::new(),
-            );
+            let to_anyone =
+                cubes::pair(self.rules, (Sent, message), Sent, &[width, width + 1], Vec::new());
             let to_one_node =
-                cubes::pair(self.rules, table, Aspect::Flying, &[0, width, width + 1], Vec::new());
+                cubes::pair(self.rules, table, Flying, &[0, width, width + 1], Vec::new());
             let is_ordered = self.rules.has_fifo();
             let candidates = is_ordered.then_some(to_anyone).into_iter().chain([to_one_node]);
             self.add_first(candidates.map(|both| Cube { unless: vec![is_same.clone()], ..both }));
@@ -189,7 +182,7 @@ impl<'t> Templates<'t> {
 fn simulated(rules: &ClausalProgram, stored: PredicateId) -> PredicateId {
     let is_extremum = |&merged: &PredicateId| {
         matches!(
-            rules.predicates[merged].kind,
+            rules[merged].kind,
             PredicateKind::Aggregate(AggregateKind::Least | AggregateKind::Greatest, _)
         )
     };
@@ -213,7 +206,7 @@ fn lasting_rows(clause: &NormalClause, rules: &ClausalProgram) -> Vec<Cube> {
     let mut reader = ClauseReader::new(rules);
     let Some(location) = reader.operand(clause.head.location()) else { return Vec::new() };
     let mut condition = reader.static_part(clause);
-    let is_node = ((Aspect::Plain, rules.node), vec![location]);
+    let is_node = ((Plain, rules.node), vec![location]);
     if !condition.present.contains(&is_node) {
         condition.present.push(is_node);
     }
@@ -227,10 +220,10 @@ fn lasting_rows(clause: &NormalClause, rules: &ClausalProgram) -> Vec<Cube> {
             .chain(reader.wildcards())
             .take(clause.head.arguments.len());
         let mut cube = condition.clone();
-        cube.absent.push(((Aspect::Kept, simulated(rules, clause.head.predicate)), row.collect()));
+        cube.absent.push(((Kept, simulated(rules, clause.head.predicate)), row.collect()));
         candidates.push(cube.clone());
         if let Some(restarted) = rules.restarted {
-            cube.absent.push(((Aspect::Kept, restarted), vec![location]));
+            cube.absent.push(((Kept, restarted), vec![location]));
             candidates.push(cube);
         }
     }
@@ -241,15 +234,15 @@ fn lasting_rows(clause: &NormalClause, rules: &ClausalProgram) -> Vec<Cube> {
 /// This covers the memory of `once`, which a lemma cannot name. For a timer, it says that one which
 /// has been started is always set.
 fn send_markers(clause: &NormalClause, rules: &ClausalProgram) -> Vec<Cube> {
-    let is_timer = rules.predicates[clause.head.predicate].arrival == Some(ArrivalKind::Timer);
-    let aspect = if is_timer { Aspect::Flying } else { Aspect::Sent };
+    let is_timer = rules[clause.head.predicate].arrival == Some(ArrivalKind::Timer);
+    let aspect = if is_timer { Flying } else { Sent };
     let marker_without_message = |marker: &ClauseAtom| {
         let mut reader = ClauseReader::new(rules);
-        let marker = reader.atom(Aspect::Kept, marker)?;
+        let marker = reader.atom(Kept, marker)?;
         let is_broadcast = !reader.variables.contains(clause.head.location());
         let mut cube = if is_broadcast { reader.static_part(clause) } else { Cube::default() };
         let (sent, mut row) = reader.atom(aspect, &clause.head)?;
-        let is_node = ((Aspect::Plain, rules.node), vec![row[0]]);
+        let is_node = ((Plain, rules.node), vec![row[0]]);
         if !is_timer {
             row.extend([marker.1[0], Variable(reader.variables.len())]);
         }
@@ -317,8 +310,8 @@ impl<'r> ClauseReader<'r> {
     fn static_literal(&mut self, literal: &ClauseLiteral) -> Option<Cube> {
         let mut cube = Cube::default();
         match literal {
-            ClauseLiteral::Positive(atom) => cube.present.push(self.atom(Aspect::Plain, atom)?),
-            ClauseLiteral::Negative(atom) => cube.absent.push(self.atom(Aspect::Plain, atom)?),
+            ClauseLiteral::Positive(atom) => cube.present.push(self.atom(Plain, atom)?),
+            ClauseLiteral::Negative(atom) => cube.absent.push(self.atom(Plain, atom)?),
             ClauseLiteral::Test(formula) => {
                 let equation = formula.clone().negated();
                 if let (TermHead::Operator(SmtOperator::Equal), [left, right]) =

@@ -20,17 +20,15 @@
 
 use super::SampledRuns;
 use crate::context::Context;
-use crate::cubes::{self, CubeComparison, CubeMatcher};
-use crate::translate::rules::{
-    ClausalProgram, PredicateId, PredicateKind, TimeDomain, predicate_of, with_location,
+use crate::cubes::Aspect::{Earlier, Plain};
+use crate::cubes::{self, Cube, CubeComparison, CubeMatcher, Operand};
+use crate::translate::{
+    ClassIndex, ClausalProgram, PredicateId, PredicateSet, predicate_of, with_location,
 };
-use crate::translate::sorts::ClassIndex;
-use dedalus::program::cube::Operand::{self, Variable};
-use dedalus::program::cube::{Aspect, Cube};
+use dedalus::program::cube::Operand::Variable;
 use dedalus::program::{Comparator, Program, Value};
 use itertools::iproduct;
 use semantics::budget::Budget;
-use std::collections::BTreeSet;
 
 /// The maximum number of guesses from each template, except for "later ballots agree".
 const MAX_GUESSES: usize = 96;
@@ -47,7 +45,7 @@ const MAX_KEY_CANDIDATES: usize = 8;
 /// Returns the guesses about the predicates in `cone` that no sample refutes, simple ones first.
 pub(crate) fn lemmas_about_runs(
     context: &Context<'_>,
-    cone: &BTreeSet<PredicateId>,
+    cone: &PredicateSet,
     samples: &SampledRuns,
 ) -> Vec<Cube> {
     let Context { program, rules, structure, budget, .. } = context;
@@ -97,10 +95,10 @@ struct RunTemplates<'g> {
 impl RunTemplates<'_> {
     /// Whether a predicate is a derived relation of nodes, or history, and has no lattice.
     fn is_worth_guessing(&self, predicate: PredicateId) -> bool {
-        let predicate = &self.rules.predicates[predicate];
+        let predicate = &self.rules[predicate];
         predicate.relation.is_some_and(|id| self.program.relation(id).lattice.is_none())
-            && predicate.kind == PredicateKind::Derived
-            && (predicate.time == TimeDomain::Local || predicate.is_kept)
+            && predicate.is_derived()
+            && (predicate.is_local() || predicate.is_kept)
     }
 
     /// Whether no sampled run matches a guess. To rule out vacuous guesses, some run must match it
@@ -115,11 +113,11 @@ impl RunTemplates<'_> {
     }
 
     fn width(&self, predicate: PredicateId) -> usize {
-        self.rules.predicates[predicate].classes.len()
+        self.rules[predicate].classes.len()
     }
 
     fn class(&self, predicate: PredicateId, column: usize) -> ClassIndex {
-        self.rules.predicates[predicate].classes[column]
+        self.rules[predicate].classes[column]
     }
 
     fn is_number(&self, predicate: PredicateId, column: usize) -> bool {
@@ -139,7 +137,7 @@ impl RunTemplates<'_> {
     fn lower_bounds(&self, predicate: PredicateId) -> Vec<Cube> {
         let mut guesses = Vec::new();
         for column in 0..self.width(predicate) {
-            if column == 0 && self.rules.predicates[predicate].is_located {
+            if column == 0 && self.rules[predicate].is_located {
                 continue;
             }
             let integers =
@@ -149,7 +147,7 @@ impl RunTemplates<'_> {
             // A guess is the body that must have no match, so these comparisons are the negations.
             let candidates = [Comparator::Le, Comparator::Lt].map(|comparator| Cube {
                 tests: vec![(comparator, Variable(column), Operand::Constant(least))],
-                ..cubes::any_fact(self.rules, (Aspect::Plain, predicate))
+                ..cubes::any_fact(self.rules, (Plain, predicate))
             });
             guesses.extend(candidates.into_iter().find(|guess| self.survives(guess)));
         }
@@ -195,7 +193,7 @@ impl RunTemplates<'_> {
         joined: &[usize],
         tests: Vec<CubeComparison>,
     ) -> Cube {
-        cubes::pair(self.rules, (Aspect::Plain, predicate), Aspect::Earlier, joined, tests)
+        cubes::pair(self.rules, (Plain, predicate), Earlier, joined, tests)
     }
 
     /// Returns what a stable column might never do: change at all, change once it has left an
@@ -237,7 +235,7 @@ impl RunTemplates<'_> {
     fn violation(&self, dependency: &Dependency) -> Cube {
         let Dependency { predicate, ref key, value } = *dependency;
         let differs = (Comparator::Ne, Variable(value), Variable(self.width(predicate) + value));
-        cubes::pair(self.rules, (Aspect::Plain, predicate), Aspect::Plain, key, vec![differs])
+        cubes::pair(self.rules, (Plain, predicate), Plain, key, vec![differs])
     }
 
     /// Guesses that a fact with a greater ballot has the same value as another fact.
@@ -245,7 +243,7 @@ impl RunTemplates<'_> {
         let readings = dependencies.iter().flat_map(|dependency| self.ballot_columns(dependency));
         // Messages and logs come last, because they usually copy a value that is chosen elsewhere.
         let (messages_and_logs, mut readings): (Vec<_>, Vec<_>) = readings.partition(|reading| {
-            let predicate = &self.rules.predicates[reading.predicate];
+            let predicate = &self.rules[reading.predicate];
             predicate.arrival.is_some() || predicate.is_kept
         });
         readings.extend(messages_and_logs);
@@ -296,8 +294,8 @@ impl RunTemplates<'_> {
             earlier_row[earlier_column] = Variable(later_column);
         }
 
-        let mut cube = cubes::any_fact(self.rules, (Aspect::Plain, later.predicate));
-        cube.present.push(((Aspect::Plain, earlier.predicate), earlier_row));
+        let mut cube = cubes::any_fact(self.rules, (Plain, later.predicate));
+        cube.present.push(((Plain, earlier.predicate), earlier_row));
         cube.tests = vec![
             (Comparator::Lt, earlier_variable(earlier.ballot), Variable(later.ballot)),
             (Comparator::Ne, Variable(later.value), earlier_variable(earlier.value)),

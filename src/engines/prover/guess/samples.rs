@@ -20,12 +20,11 @@ pub use reachable::SimulatedViolation;
 pub(crate) use reachable::{SampleSet, SampledStep, find_violation, sample_states, sample_steps};
 
 use crate::context::Context;
-use crate::cubes::NumericFacts;
+use crate::cubes::{Aspect, NumericFacts};
 use crate::instances::InstanceGenerator;
 use crate::instances::generate::ORIGINAL_SEED;
 use crate::instances::trace::random_steps;
-use crate::translate::rules::{ClausalProgram, PredicateId, predicate_of};
-use dedalus::program::cube::Aspect;
+use crate::translate::{ClausalProgram, PredicateId, predicate_of};
 use dedalus::program::{Fact, NodeId, Program, PropertyKind};
 use dedalus::schedule::ScheduledStep;
 use semantics::Simulation;
@@ -133,7 +132,7 @@ impl SampledRuns {
 
 /// Returns the predicate of a fact, and its columns as integers. `node` is the location of the
 /// fact, or `None` for history, whose values already include it.
-pub(super) fn encode_fact(
+fn encode_fact(
     program: &Program,
     rules: &ClausalProgram,
     node: Option<NodeId>,
@@ -145,7 +144,7 @@ pub(super) fn encode_fact(
 
     // Drop the location if the predicate has none.
     let predicate = predicate_of(fact.relation);
-    let width = rules.predicates[predicate].classes.len();
+    let width = rules[predicate].classes.len();
     values.drain(..values.len() - width);
     (predicate, values)
 }

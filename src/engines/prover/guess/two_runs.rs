@@ -1,11 +1,10 @@
 //! Guesses from the form of the rules which claims a proof of confluence may need.
 
-use crate::claims::Ledger;
-use crate::claims::confluence::ConfluenceClaim::{self, *};
-use crate::claims::confluence::Machine;
+use crate::claims::ConfluenceClaim::{self, *};
+use crate::claims::{Ledger, Machine};
 use crate::confluence::Dataflow;
 use crate::context::Context;
-use crate::translate::rules::PredicateId;
+use crate::translate::{PredicateId, PredicateSet};
 use itertools::Itertools as _;
 use std::collections::BTreeSet;
 
@@ -13,7 +12,7 @@ use std::collections::BTreeSet;
 /// may need those before it, as when a node forwards what it receives.
 pub(crate) fn single_send_claims(
     context: &Context<'_>,
-    messages: &BTreeSet<PredicateId>,
+    messages: &PredicateSet,
 ) -> Vec<ConfluenceClaim> {
     let cone = context.rules.global_cone(messages.iter().copied()).into_iter();
     let upstream_first = cone.sorted_by_key(|&predicate| context.structure.component[predicate]);
@@ -53,10 +52,9 @@ pub(crate) fn hypotheses(ledger: &Ledger<'_>) -> Vec<ConfluenceClaim> {
             continue;
         }
 
-        let value_class =
-            |predicate: PredicateId| context.rules.predicates[predicate].classes[1..].last();
+        let value_class = |predicate: PredicateId| context.rules[predicate].classes[1..].last();
         let carriers = tracked.iter().filter(|&&predicate| {
-            let is_message = context.rules.predicates[predicate].is_message_or_timer();
+            let is_message = context.rules[predicate].is_message_or_timer();
             (is_message || predicate == improving)
                 && value_class(predicate) == value_class(improving)
         });
@@ -77,17 +75,15 @@ pub(crate) fn key_claims(context: &Context<'_>) -> Vec<ConfluenceClaim> {
     for aggregate in context.rules.global_cone(context.output_predicates()) {
         // If its result feeds back into its members, nothing upstream says how many there are.
         let component = |predicate: PredicateId| context.structure.component[predicate];
-        let sources = flow.sources(context.rules.predicates[aggregate].members());
+        let sources = flow.sources(context.rules[aggregate].members());
         consumed.extend(sources.into_iter().filter(|&source| {
-            context.rules.predicates[source].arrival.is_some()
-                && component(source) == component(aggregate)
+            context.rules[source].arrival.is_some() && component(source) == component(aggregate)
         }));
     }
 
     for predicate in consumed.into_iter().filter(|&source| flow.is_received(source)) {
         claims.extend(
-            (1..context.rules.predicates[predicate].sorts.len())
-                .map(|width| Unique(predicate, width)),
+            (1..context.rules[predicate].sorts.len()).map(|width| Unique(predicate, width)),
         );
     }
     claims

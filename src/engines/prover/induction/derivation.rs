@@ -20,13 +20,11 @@
 //! shortest derivation, so (3) applies there too.
 
 use super::{Induction, Obligation};
-use crate::cubes;
+use crate::cubes::{self, Aspect, Cube};
 use crate::encoding::{PredicateCopy, StepEncoding};
 use crate::system::Version;
-use crate::translate::rules::{ClauseAtom, ClauseLiteral, PredicateId, PredicateKind};
+use crate::translate::{ClauseAtom, ClauseBody, ClauseLiteral, PredicateId, PredicateKind};
 use dedalus::plant_bug;
-use dedalus::program::cube::{Aspect, Cube};
-use smt::terms::AxiomSource;
 
 impl Induction<'_, '_> {
     /// Whether the cube with this number is an ordered lemma that reads only static relations.
@@ -40,7 +38,7 @@ impl Induction<'_, '_> {
     pub(super) fn narrow_to_first_violation(
         &self,
         query: &mut Obligation,
-        body: &mut Vec<ClauseLiteral>,
+        body: &mut ClauseBody,
         number: usize,
         version: Version,
     ) {
@@ -81,7 +79,7 @@ impl Induction<'_, '_> {
     pub(crate) fn narrow_to_shortest_derivation(
         &self,
         query: &mut Obligation,
-        body: &mut Vec<ClauseLiteral>,
+        body: &mut ClauseBody,
         cube: &Cube,
         version: Version,
     ) {
@@ -102,9 +100,9 @@ impl Induction<'_, '_> {
         let &(table @ (aspect, view), _) = cube.present.first()?;
         let StepEncoding { program: rules, structure, .. } = &self.system.encoding;
         let component = structure.deductive_component[view];
-        let merges = PredicateId::enumerate(&rules.predicates).any(|(predicate, declaration)| {
+        let merges = rules.declarations().any(|(predicate, declaration)| {
             structure.deductive_component[predicate] == component
-                && (declaration.is_part || declaration.kind != PredicateKind::Derived)
+                && (declaration.is_part || !declaration.is_derived())
         });
         plant_bug!(self.context.omitted, "no merging", merges = false);
         if !structure.is_recursive[view] || merges {
@@ -129,14 +127,14 @@ impl Induction<'_, '_> {
 /// no match has a fact of `view`, the premises are empty, and nothing is assumed.
 fn narrow_to_shortest(
     encoding: &mut StepEncoding,
-    body: &mut Vec<ClauseLiteral>,
+    body: &mut ClauseBody,
     view: PredicateId,
     omitted: Option<&str>,
 ) {
     let Some(ClauseLiteral::Positive(first)) = body.first().cloned() else { return };
     let row = encoding.row(view);
     let premises = encoding.declare_named("premises", PredicateKind::Subset, &row);
-    encoding.add_clause(premises, (row.clone(), vec![encoding.has(Some(&view), &row)]));
+    encoding.add_clause(premises, (row.clone(), vec![encoding.atom(view, &row)]));
 
     let shortest = encoding.declare_named("shortest", PredicateKind::Derived, &row);
     for mut clause in Vec::from_iter(encoding.rules.clauses_of(view).cloned()) {
@@ -153,14 +151,14 @@ fn narrow_to_shortest(
     let has_further_facts = first.predicate != view;
     plant_bug!(omitted, "other facts", has_further_facts = false);
     if has_further_facts {
-        let is_in_table = encoding.has(Some(&first.predicate), &row);
-        let is_in_view = encoding.has(Some(&view), &row);
+        let is_in_table = encoding.atom(first.predicate, &row);
+        let is_in_view = encoding.atom(view, &row);
         encoding.add_clause(shortest, (row, vec![is_in_table, !is_in_view]));
     }
 
     let reading = |predicate| ClauseLiteral::Positive(ClauseAtom { predicate, ..first.clone() });
     let mut with_premise = body.clone();
     with_premise.insert(0, reading(premises));
-    encoding.forbid(AxiomSource::Goal, with_premise);
+    encoding.deny(with_premise);
     body.insert(0, reading(shortest));
 }

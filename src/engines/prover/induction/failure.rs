@@ -2,15 +2,14 @@
 //! the user sees one, if possible with a suggested lemma that would exclude it.
 
 use super::{Induction, Obligation, story};
-use crate::claims::outline::ProofPart;
+use crate::claims::ProofPart;
 use crate::counterexample::{CandidateCounterexample, Remark};
-use crate::cubes::{self, CubeMatcher};
+use crate::cubes::{self, Aspect, Cube, CubeMatcher};
 use crate::guess::SampleSet;
 use crate::meter::{Allowance, Metered as _};
 use crate::rations::STEP_QUERY;
 use crate::system::Version;
-use crate::translate::rules::predicate_of;
-use dedalus::program::cube::{Aspect, Cube};
+use crate::translate::predicate_of;
 use smt::instantiation::{PartialModel, QueryResult, SmallModel, Stride};
 use std::collections::BTreeSet;
 
@@ -224,6 +223,6 @@ impl Induction<'_, '_> {
 
         let mut copies = Vec::from_iter(tables.into_iter().map(|(_, copy)| copy));
         copies.extend(query.shown.iter().flat_map(|facts| facts.copies.values()));
-        copies.into_iter().map(|copy| query.encoding.rules.predicates[copy].name.clone()).collect()
+        copies.into_iter().map(|copy| query.encoding.rules[copy].name.clone()).collect()
     }
 }

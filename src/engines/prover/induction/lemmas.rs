@@ -8,19 +8,17 @@
 use super::Induction;
 use super::failure::Failure;
 use super::search::OpenObligation;
-use crate::claims::outline::{PartProof, Progress, ProofPart};
+use crate::claims::{PartProof, Progress, ProofPart};
 use crate::counterexample::CandidateCounterexample;
-use crate::cubes;
-use crate::guess::SimulatedViolation;
-use crate::guess::find_violation;
+use crate::cubes::{self, Cube};
+use crate::guess::{SimulatedViolation, find_violation};
 use crate::meter::Metered as _;
 use crate::rations::{self, STEP_QUERY};
 use crate::rule::Prover;
 use crate::support::assumptions_of_hint;
-use crate::translate::rules::{AggregateKind, PredicateKind, ProofAssumption};
+use crate::translate::{AggregateKind, PredicateKind, ProofAssumption};
 use dedalus::plant_bug;
 use dedalus::program::HintKind;
-use dedalus::program::cube::Cube;
 use smt::ground::with_fresh_context;
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
@@ -345,12 +343,12 @@ impl Induction<'_, '_> {
         let encoding = &self.system.encoding;
         let rules = &encoding.program;
         let mut sources = self.system.local.clone();
-        sources.retain(|&it| rules.has_state(it) || rules.predicates[it].arrival.is_some());
+        sources.retain(|&it| rules.has_state(it) || rules[it].arrival.is_some());
         let read = self.cube_of(part).into_iter().flat_map(cubes::tables).map(|(_, read)| read);
         let views = encoding.structure.cone_avoiding(read, &sources);
         views.into_iter().any(|view| {
             matches!(
-                rules.predicates[view].kind,
+                rules[view].kind,
                 PredicateKind::Aggregate(AggregateKind::Count | AggregateKind::Collection, _)
             )
         })

@@ -7,17 +7,17 @@
 
 use super::{AfterUpdate, Induction, Obligation, ShownFacts};
 use crate::axioms::{SymbolicRun, with_background_axioms};
-use crate::claims::outline::ProofPart;
-use crate::cubes::{self, CubeTerms, is_prophetic};
+use crate::claims::ProofPart;
+use crate::cubes::Aspect::{self, Ever, Flying, Kept, Latest, Plain, Sent};
+use crate::cubes::{self, Cube, CubeTerms, RelationAspect, is_prophetic};
 use crate::encoding::{EncodedFacts, StepEncoding, equal, simplified};
 use crate::guess::Vocabulary;
 use crate::system::{StateCopies, Version};
-use crate::translate::names::{relation_names, remembered_message};
-use crate::translate::rules::{
-    AggregateKind, ClauseLiteral, PredicateId, PredicateKind, PredicateStructure,
+use crate::translate::{
+    AggregateKind, ClauseBody, ClauseLiteral, PredicateId, PredicateKind, PredicateSet,
+    PredicateStructure, relation_names, remembered_message,
 };
 use dedalus::plant_bug;
-use dedalus::program::cube::{Aspect, Cube, RelationAspect};
 use itertools::Itertools as _;
 use smt::terms::{Axiom, AxiomSource, SmtTerm, TermHead};
 use std::collections::{BTreeMap, BTreeSet};
@@ -29,7 +29,7 @@ const IMPLICATION_COST: u8 = 12;
 struct Constraint {
     name: String,
     source: AxiomSource,
-    body: Vec<ClauseLiteral>,
+    body: ClauseBody,
 }
 
 impl Induction<'_, '_> {
@@ -102,7 +102,7 @@ impl Induction<'_, '_> {
             };
             let title = format!("{}, in the case of {step}", remaining.title);
             cases.push(Obligation { title, ..remaining.clone() }.given([arrives.clone()]));
-            remaining.encoding.forbid(AxiomSource::Goal, vec![arrives]);
+            remaining.encoding.deny(vec![arrives]);
         }
 
         plant_bug!(self.context.omitted, "all cases", return cases);
@@ -164,11 +164,11 @@ impl Induction<'_, '_> {
         number: usize,
         version: Version,
         reordered: Option<&EncodedFacts>,
-    ) -> Vec<ClauseLiteral> {
+    ) -> ClauseBody {
         let cube = &self.outline.cubes[&number];
         let terms = self.terms_of(number);
         let copy_of = |table| match (table, reordered) {
-            ((Aspect::Kept, predicate), Some(state)) => state.get(&predicate).copied(),
+            ((Kept, predicate), Some(state)) => state.get(&predicate).copied(),
             _ => self.system.copy_of(table, version),
         };
         // The name must not depend on the other cubes, since a certificate lists only those that
@@ -182,8 +182,7 @@ impl Induction<'_, '_> {
         let mut body = terms.encode(encoding, &name, &|table| copies[&table]);
 
         if reordered.is_some()
-            && let Some((table, row)) =
-                cube.atoms().find(|((aspect, _), _)| *aspect == Aspect::Kept)
+            && let Some((table, row)) = cube.atoms().find(|((aspect, _), _)| *aspect == Kept)
             && let Some(row) = terms.row(*table, row)
         {
             body.push(equal(&row[0], &self.system.actor));
@@ -219,7 +218,7 @@ impl Induction<'_, '_> {
 
         let is_node_bound = cube.present.iter().any(|(_, row)| row.contains(&node));
         let reads_only_its_state = changing.all(|((aspect, predicate), row)| {
-            *aspect == Aspect::Kept && state.contains_key(predicate) && row.first() == Some(&node)
+            *aspect == Kept && state.contains_key(predicate) && row.first() == Some(&node)
         });
         is_node_bound && reads_only_its_state
     }
@@ -262,14 +261,14 @@ impl Induction<'_, '_> {
     ) -> Option<PredicateId> {
         let system = &self.system;
         let (aspect, predicate) = table;
-        if aspect == Aspect::Plain && system.encoding.is_static(predicate) {
+        if aspect == Plain && system.encoding.is_static(predicate) {
             return Some(predicate);
         }
         if let Some(state) = reordered {
-            return if aspect == Aspect::Kept { state.get(&predicate).copied() } else { None };
+            return if aspect == Kept { state.get(&predicate).copied() } else { None };
         }
 
-        let declaration = &system.encoding.program.predicates[predicate];
+        let declaration = &system.encoding.program[predicate];
         let is_wanted = aspects.contains(&aspect);
         let is_in_lemma = !aspects.is_empty()
             && self
@@ -280,16 +279,16 @@ impl Induction<'_, '_> {
                 .flat_map(|hint| cubes::tables(&hint.cube))
                 .any(|read| read == table);
         let is_visible = match aspect {
-            Aspect::Plain => system.encoding.is_history(predicate),
-            Aspect::Latest => is_wanted && system.shows_latest(predicate),
-            Aspect::Kept if self.vocabulary == Vocabulary::History => {
+            Plain => system.encoding.is_history(predicate),
+            Latest => is_wanted && system.shows_latest(predicate),
+            Kept if self.vocabulary == Vocabulary::History => {
                 is_wanted && system.encoding.program.is_stored(predicate)
             }
-            Aspect::Kept if self.is_memory_of_once(predicate) => is_wanted,
-            Aspect::Kept => is_wanted && system.guessable.contains(&predicate),
-            Aspect::Ever if declaration.kind == PredicateKind::Input => is_wanted,
-            Aspect::Ever => is_in_lemma || (is_wanted && self.ghosts.contains(&predicate)),
-            Aspect::Sent => is_wanted || is_in_lemma,
+            Kept if self.is_memory_of_once(predicate) => is_wanted,
+            Kept => is_wanted && system.guessable.contains(&predicate),
+            Ever if declaration.is_input() => is_wanted,
+            Ever => is_in_lemma || (is_wanted && self.ghosts.contains(&predicate)),
+            Sent => is_wanted || is_in_lemma,
             _ => is_wanted,
         };
         if is_visible { system.copy_of(table, Version::Before) } else { None }
@@ -299,20 +298,19 @@ impl Induction<'_, '_> {
     /// translation adds, so no guess about those could be tested.
     fn is_simulated(&self, (aspect, predicate): RelationAspect) -> bool {
         let rules = &self.system.encoding.program;
-        if rules.predicates[predicate].kind == PredicateKind::Arbitrary {
+        if rules[predicate].kind == PredicateKind::Arbitrary {
             return false;
         }
-        let is_named =
-            rules.predicates[predicate].relation.is_some() || Some(predicate) == rules.restarted;
-        if is_named || (aspect == Aspect::Kept && self.is_memory_of_once(predicate)) {
+        let is_named = rules[predicate].relation.is_some() || Some(predicate) == rules.restarted;
+        if is_named || (aspect == Kept && self.is_memory_of_once(predicate)) {
             return true;
         }
 
-        let is_stored = aspect == Aspect::Kept && rules.has_state(predicate);
+        let is_stored = aspect == Kept && rules.has_state(predicate);
         let is_generated_relation = predicate.index() < self.context.program.relations.len();
         let collects_it = PredicateKind::Aggregate(AggregateKind::Collection, predicate);
         let has_set_elements = rules.predicates.iter().any(|set| set.kind == collects_it);
-        let is_sent = matches!(aspect, Aspect::Flying | Aspect::Sent);
+        let is_sent = matches!(aspect, Flying | Sent);
         is_sent || (is_stored && (is_generated_relation || has_set_elements))
     }
 
@@ -444,7 +442,7 @@ impl Induction<'_, '_> {
         // The original query may have read further predicates, through cubes that the certificate
         // leaves out.
         if self.is_checking_certificate() {
-            return PredicateId::range(encoding.rules.predicates.len()).collect();
+            return encoding.rules.predicate_ids().collect();
         }
 
         let mut predicates =
@@ -460,13 +458,9 @@ impl Induction<'_, '_> {
 
 /// Leaves out that bodies imply their heads, except for the predicates in `needed`. If nothing
 /// reads a predicate negatively, then further facts of it cannot lead to a contradiction.
-fn drop_unread_rules(
-    axioms: &mut Vec<Axiom>,
-    encoding: &StepEncoding,
-    needed: &BTreeSet<PredicateId>,
-) {
+fn drop_unread_rules(axioms: &mut Vec<Axiom>, encoding: &StepEncoding, needed: &PredicateSet) {
     let names = BTreeSet::from_iter(
-        needed.iter().map(|&predicate| encoding.rules.predicates[predicate].name.as_str()),
+        needed.iter().map(|&predicate| encoding.rules[predicate].name.as_str()),
     );
     axioms.retain(|axiom| {
         let rule = axiom.name.strip_prefix("rule.").and_then(|rest| rest.rsplit_once('.'));
@@ -480,8 +474,8 @@ fn drop_causes_of_recursions(
     encoding: &StepEncoding,
     structure: &PredicateStructure,
 ) {
-    let recursive = PredicateId::enumerate(&encoding.rules.predicates)
-        .filter(|&(predicate, _)| structure.is_recursive[predicate]);
+    let recursive =
+        encoding.rules.declarations().filter(|&(predicate, _)| structure.is_recursive[predicate]);
     let names = BTreeSet::from_iter(recursive.map(|(_, declaration)| declaration.name.as_str()));
     axioms.retain(|axiom| {
         axiom.name.strip_prefix("facts-have-causes.").is_none_or(|name| !names.contains(name))

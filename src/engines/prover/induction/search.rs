@@ -6,8 +6,8 @@
 
 use super::failure::Failure;
 use super::{Induction, Obligation};
-use crate::claims::outline::{PartProof, ProofPart};
-use crate::cubes::{self, Column, CubeMatcher, NumericFacts};
+use crate::claims::{PartProof, ProofPart};
+use crate::cubes::{self, Aspect, Column, Cube, CubeMatcher, NumericFacts, RelationAspect};
 use crate::encoding::EncodedFacts;
 use crate::guess::{
     BadState, Generalizer, MAX_COST_NEAR_GOAL, SampleSet, Vocabulary, max_cost_to_support,
@@ -15,8 +15,7 @@ use crate::guess::{
 use crate::rations::{self, MAX_WORK_FOR_GOAL, QUICK_WORK, STEP_QUERY};
 use crate::rule::Prover;
 use crate::system::Version;
-use crate::translate::rules::{ClausalProgram, ClauseLiteral, PredicateId, PredicateKind};
-use dedalus::program::cube::{Aspect, Cube, RelationAspect};
+use crate::translate::{ClausalProgram, ClauseLiteral, PredicateId, nullary};
 use smt::instantiation::{PartialModel, PortfolioEntry, QueryLimits, QueryResult, Stride};
 use smt::terms::{Axiom, AxiomSource, SmtTerm};
 use std::collections::{BTreeMap, BTreeSet};
@@ -359,8 +358,7 @@ impl Induction<'_, '_> {
                 .filter(|((aspect, predicate), copy)| {
                     negated.contains(copy)
                         || (*aspect == Aspect::Ever
-                            && self.system.encoding.program.predicates[*predicate].kind
-                                == PredicateKind::Input)
+                            && self.system.encoding.program[*predicate].is_input())
                 })
                 .map(|(table, _)| *table)
                 .collect();
@@ -452,7 +450,7 @@ impl Induction<'_, '_> {
             .system
             .kept(Version::Before)
             .into_iter()
-            .filter(|&(predicate, _)| self.context.rules.predicates[predicate].is_part);
+            .filter(|&(predicate, _)| self.context.rules[predicate].is_part);
         reachable.extend(stored.map(|(predicate, copy)| ((Aspect::Kept, predicate), copy)));
         let reordered = self.visible_tables(self.aspects, obligation.reordered.as_ref());
         let second = self.second_tables(&obligation);
@@ -468,7 +466,7 @@ impl Induction<'_, '_> {
             let columns = row.iter().zip(rules.columns((aspect, predicate)));
             let bounds = columns.map(|(value, column)| is_small(&rules, value, column, count));
             let is_large = !ClauseLiteral::Test(SmtTerm::all(bounds));
-            encoding.forbid(AxiomSource::Goal, vec![encoding.has(Some(&copy), &row), is_large]);
+            encoding.deny(vec![encoding.atom(copy, &row), is_large]);
         }
 
         self.solve(&obligation, rations::SMALL_STATE.of(STEP_QUERY))
@@ -522,9 +520,8 @@ fn is_small(
     (class, sort): Column,
     count: usize,
 ) -> SmtTerm {
-    let mut allowed: Vec<SmtTerm> = (0..count)
-        .map(|index| SmtTerm::apply(format!("few!{class}!{index}"), Vec::new(), sort.clone()))
-        .collect();
+    let mut allowed: Vec<SmtTerm> =
+        (0..count).map(|index| nullary(format!("few!{class}!{index}"), sort.clone())).collect();
     let constants = rules.constants.iter().filter(|constant| constant.class == class);
     allowed.extend(constants.map(|constant| constant.term.clone()));
     SmtTerm::any(allowed.into_iter().map(|allowed| allowed.equals(value.clone())))

@@ -11,15 +11,14 @@ use crate::counterexample::printer::ModelPrinter;
 use crate::counterexample::{
     CandidateCounterexample, PrintedSection, Remedy, symbol_and_predicate, tabulate,
 };
-use crate::cubes::{self, NumericFacts};
-use crate::translate::rules::{ClausalProgram, PredicateId, PredicateKind};
-use crate::translate::sorts::ClassIndex;
+use crate::cubes::{self, Aspect, Cube, NumericFacts, Operand, RelationAspect};
+use crate::encoding::EncodedFacts;
+use crate::translate::{ClassIndex, ClausalProgram, PredicateId};
 use dedalus::program::Comparator;
-use dedalus::program::cube::{Aspect, Cube, Operand, RelationAspect};
 use smt::instantiation::{ModelFact, PartialModel};
 use smt::terms::Sort;
 use std::cmp::Ordering;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The index of the section with the state.
 const STATE: usize = 1;
@@ -119,8 +118,7 @@ fn read_sections(
         Section { label: "state", facts: state, lists_updates: false },
     ];
     for ShownFacts { label, copies, are_updates } in &obligation.shown {
-        let tables = copies.iter().map(|(&predicate, &copy)| ((Aspect::Plain, predicate), copy));
-        let facts = NumericFacts::in_model(&encoding.rules, &tables.collect(), &model);
+        let facts = NumericFacts::in_model(&encoding.rules, &plain_tables(copies), &model);
         sections.push(Section { label, facts, lists_updates: *are_updates });
     }
     sections
@@ -131,8 +129,7 @@ fn is_relevant(fact: &ModelFact, rules: &ClausalProgram) -> bool {
     if fact.is_asked || fact.function.result != Sort::Bool {
         return true;
     }
-    symbol_and_predicate(rules, fact)
-        .is_some_and(|(_, predicate)| rules.predicates[predicate].kind == PredicateKind::Input)
+    symbol_and_predicate(rules, fact).is_some_and(|(_, predicate)| rules[predicate].is_input())
 }
 
 fn print_sections(
@@ -216,4 +213,9 @@ fn true_comparator(left: i64, right: i64, sort: &Sort) -> Comparator {
         Ordering::Less => Comparator::Lt,
         Ordering::Greater => Comparator::Gt,
     }
+}
+
+/// Reads the copies of some predicates as their tables.
+fn plain_tables(copies: &EncodedFacts) -> BTreeMap<RelationAspect, PredicateId> {
+    copies.iter().map(|(&predicate, &copy)| ((Aspect::Plain, predicate), copy)).collect()
 }

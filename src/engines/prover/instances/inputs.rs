@@ -4,7 +4,7 @@
 //! that the program uses in the column's [class](crate::translate::sorts), and a few new ones.
 
 use super::{GeneratedInstance, InputFact, InstanceGenerator, MAX_FACTS, given_inputs};
-use crate::translate::rules::ClausalProgram;
+use crate::translate::ClausalProgram;
 use dedalus::program::{Fact, Program, RelationId, RelationKind, Value, When};
 use rand::RngExt as _;
 use rand::rngs::ChaCha8Rng;

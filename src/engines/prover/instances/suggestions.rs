@@ -7,7 +7,7 @@
 
 use super::inputs::classes_from_end;
 use super::{GeneratedInstance, InputFact, InstanceGenerator};
-use crate::translate::sorts::ClassIndex;
+use crate::translate::ClassIndex;
 use dedalus::program::{Fact, Program, RelationId, RelationKind, Spelling, Value, When};
 use itertools::Itertools as _;
 use std::collections::{BTreeMap, BTreeSet};

@@ -71,14 +71,12 @@ mod two_runs;
 
 pub(crate) use failure::simplify_failure;
 
-use crate::claims::confluence::ConfluenceClaim;
-use crate::claims::outline::Outline;
-use crate::claims::{ClaimId, Ledger, ProofClaim, Refutations, RuleName};
+use crate::claims::{ClaimId, ConfluenceClaim, Ledger, Outline, ProofClaim, Refutations, RuleName};
 use crate::confluence::arguments::PolarityUse;
 use crate::context::Context;
 use crate::rations::{NO_WORK, Pass};
 use crate::rule::{Prover, Query, QueryExtent, Rule};
-use crate::translate::rules::{ClauseAtom, PredicateId};
+use crate::translate::{ClauseAtom, PredicateId};
 use classifier::proof_rule::ProofRule;
 use dedalus::plant_bug;
 use dedalus::program::Feature;
@@ -215,7 +213,7 @@ fn queries(
     let context = ledger.context;
     let goal = &ledger[claim].claim;
     let cone = match extent {
-        QueryExtent::All => PredicateId::range(context.rules.predicates.len()).collect(),
+        QueryExtent::All => context.rules.predicate_ids().collect(),
         QueryExtent::Cone => {
             let claims = assumed.iter().chain([&claim]);
             context.rules.global_cone(claims.flat_map(|&claim| ledger[claim].claim.predicates()))

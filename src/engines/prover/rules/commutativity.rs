@@ -59,8 +59,7 @@ mod plans;
 mod queries;
 mod runs;
 
-use crate::claims::outline::Outline;
-use crate::claims::{ClaimEvidence, ClaimId, Ledger, RuleName};
+use crate::claims::{ClaimEvidence, ClaimId, Ledger, Outline, RuleName};
 use crate::context::Context;
 use crate::counterexample::CandidateCounterexample;
 use crate::encoding::{EncodedFacts, anywhere};
@@ -69,14 +68,15 @@ use crate::meter::{Allowance, Metered as _};
 use crate::rations;
 use crate::rule::{Prover, Query, Rule};
 use crate::system::SymbolicSystem;
-use crate::translate::names::relation_names;
-use crate::translate::rules::{ClausalProgram, ClauseAtom, PredicateId};
+use crate::translate::{
+    ClausalProgram, ClauseAtom, PredicateId, PredicateSet, nullary, relation_names,
+};
 use classifier::proof_rule::ProofRule;
 use dedalus::plant_bug;
 use dedalus::program::Program;
 use dedalus::program::cube::Aspect;
 use plans::{Dissemination, UpdatePlan};
-use smt::terms::{AxiomSource, SmtTerm};
+use smt::terms::SmtTerm;
 use std::collections::BTreeSet;
 
 /// The rule, for `finally`, `finally never` and the claim `Late`.
@@ -228,7 +228,7 @@ fn follow_plan(
         system: &system,
         plan: &plan,
         at_actor: system.encoding.guard_at(&system.actor),
-        peer: SmtTerm::apply("peer", Vec::new(), system.actor.sort()),
+        peer: nullary("peer", system.actor.sort()),
         omitted: induction.context.omitted,
         induction,
         progress,
@@ -268,6 +268,9 @@ enum Stage {
 /// An obligation has failed. If there is an explanation, it is in [`Induction::counterexample`].
 struct Unproved;
 
+/// Whether the obligations that a method requires hold.
+type Required = Result<(), Unproved>;
+
 /// A replica that sends updates to another one may also apply them to its own state in the same
 /// step. This says which of them it applies.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -306,7 +309,7 @@ struct Attempt<'a, 'i, 'p> {
 impl Attempt<'_, '_, '_> {
     /// Returns whether some optional obligations hold. They are not worth any guesses, and their
     /// failure neither reaches the user nor weakens the invariant.
-    fn probe(&mut self, require: impl FnOnce(&mut Self) -> Result<(), Unproved>) -> bool {
+    fn probe(&mut self, require: impl FnOnce(&mut Self) -> Required) -> bool {
         let work_for_guesses = std::mem::take(&mut self.induction.work_for_guesses);
         let counterexample = self.induction.counterexample.take();
         let explains = std::mem::take(&mut self.induction.explains);
@@ -319,7 +322,7 @@ impl Attempt<'_, '_, '_> {
     }
 
     /// Requires a condition that the caller has already decided.
-    fn require_true(&mut self, name: &str, title: &str, holds: bool) -> Result<(), Unproved> {
+    fn require_true(&mut self, name: &str, title: &str, holds: bool) -> Required {
         plant_bug!(self.omitted, name, return Ok(()));
         if !holds {
             self.induction.counterexample = Some(CandidateCounterexample::without_facts(title));
@@ -329,7 +332,7 @@ impl Attempt<'_, '_, '_> {
     }
 
     /// Requires that a query has no model.
-    fn refute(&mut self, name: &str, title: &str, mut query: Obligation) -> Result<(), Unproved> {
+    fn refute(&mut self, name: &str, title: &str, mut query: Obligation) -> Required {
         plant_bug!(self.omitted, name, return Ok(()));
         query.title = title.to_string();
         if self.induction.require(query) { Ok(()) } else { Err(Unproved) }
@@ -342,8 +345,8 @@ impl Attempt<'_, '_, '_> {
         title: &str,
         query: Obligation,
         [left, right]: [Side; 2],
-        predicates: &BTreeSet<PredicateId>,
-    ) -> Result<(), Unproved> {
+        predicates: &PredicateSet,
+    ) -> Required {
         // Many small queries are much faster than one for all differences.
         for (side, opposite) in [(&left, &right), (&right, &left)] {
             for &predicate in predicates {
@@ -367,7 +370,7 @@ impl Attempt<'_, '_, '_> {
         title: &str,
         mut query: Obligation,
         mut sides: [Side; 2],
-    ) -> Result<(), Unproved> {
+    ) -> Required {
         for side in &mut sides {
             side.state = self.settle(&mut query, &side.state);
         }
@@ -382,8 +385,8 @@ impl Attempt<'_, '_, '_> {
         mut query: Obligation,
         actor_state: &EncodedFacts,
         peer_state: &EncodedFacts,
-        predicates: &BTreeSet<PredicateId>,
-    ) -> Result<(), Unproved> {
+        predicates: &PredicateSet,
+    ) -> Required {
         let moved = query.encoding.relocate(peer_state, &self.peer, &self.system.actor, predicates);
         let sides = [
             Side { label: "only this replica has", state: actor_state.clone() },
@@ -394,7 +397,7 @@ impl Attempt<'_, '_, '_> {
 
     /// Requires that the goal holds in any snapshot in which the replicas agree on all that it
     /// reads.
-    fn require_goal_when_equal(&mut self) -> Result<(), Unproved> {
+    fn require_goal_when_equal(&mut self) -> Required {
         let mut query = self.induction.new_query("", Vec::new());
         let snapshot = &self.system.snapshot;
         let encoding = &mut query.encoding;
@@ -407,14 +410,14 @@ impl Attempt<'_, '_, '_> {
             let mut disagree = vec![encoding.has(copy, &row), !encoding.has(copy, &row_elsewhere)];
             disagree.extend(self.is_replica(&row[0]));
             disagree.extend(self.is_replica(&elsewhere));
-            encoding.forbid(AxiomSource::Goal, disagree);
+            encoding.deny(disagree);
         }
 
         // The query describes a violation, so it assumes the opposite of the goal.
         let observed = encoding.idle_step(&self.at_actor, snapshot, &self.system.observers).facts;
         let has_fact = encoding.holds_in(&observed, self.plan.goal, &encoding.row(self.plan.goal));
         if self.plan.goal_needs_fact {
-            encoding.forbid(AxiomSource::Goal, vec![has_fact]);
+            encoding.deny(vec![has_fact]);
         } else {
             encoding.given.push(has_fact);
         }

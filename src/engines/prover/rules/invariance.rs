@@ -1,13 +1,11 @@
 //! Proves a `never` property or a lemma as part of an inductive invariant. [`crate::induction`]
 //! finds the rest of that invariant, and has the soundness argument.
 
-use crate::claims::outline::Outline;
-use crate::claims::{ClaimEvidence, ClaimId, Ledger, RuleName};
-use crate::cubes;
+use crate::claims::{ClaimEvidence, ClaimId, Ledger, Outline, RuleName};
+use crate::cubes::{self, Aspect};
 use crate::induction::{Induction, outlined_queries};
 use crate::rule::{Prover, Query, Rule};
 use classifier::proof_rule::ProofRule;
-use dedalus::program::cube::Aspect;
 
 /// The rule, with the purpose of one try.
 #[derive(Default)]

@@ -53,25 +53,21 @@ mod measures;
 mod rest;
 mod settle;
 
-use crate::claims::outline::Outline;
-use crate::claims::{ClaimId, Ledger, ProofClaim, RuleName};
+use crate::claims::{ClaimId, Ledger, Outline, ProofClaim, RuleName};
 use crate::context::Context;
 use crate::counterexample::{CandidateCounterexample, Remark, Remedy};
-use crate::cubes;
+use crate::cubes::{self, Aspect};
 use crate::induction::lemmas::HintStatus;
 use crate::induction::{Induction, Obligation, outlined_queries};
 use crate::meter::{Allowance, Meter, Metered};
 use crate::rations::{self, Share};
 use crate::rule::{Prover, Query, Rule};
 use crate::system::SymbolicSystem;
-use crate::translate::names::relation_names;
-use crate::translate::rules::{
-    ArrivalKind, ClausalProgram, PredicateId, PredicateKind, predicate_of,
-};
+use crate::translate::{ClausalProgram, PredicateId, PredicateSet, predicate_of, relation_names};
 use classifier::proof_rule::ProofRule;
 use dedalus::plant_bug;
-use dedalus::program::cube::Aspect;
 use dedalus::program::{Feature, HintKind, Program, PropertyKind};
+use finite::is_untranslated;
 use late::LateSteps;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -113,7 +109,7 @@ pub(crate) struct ByQuiescence {
     /// The order of the current try.
     order: Order,
     /// If the guesses of that try are about the history of some events, these events.
-    events: Option<BTreeSet<PredicateId>>,
+    events: Option<PredicateSet>,
     /// Among the claims that it shows [together](Outline::together), the one that has failed.
     blamed: Option<ClaimId>,
 }
@@ -283,7 +279,7 @@ struct Quiescence<'a, 'i, 'p> {
     system: &'a SymbolicSystem,
     order: Order,
     /// The predicates of nodes on which the claim depends, also through the guards of `must` rules.
-    cone: BTreeSet<PredicateId>,
+    cone: PredicateSet,
     late: LateSteps,
     /// The cache of `query_with_final_lemmas`.
     at_rest: Option<Obligation>,
@@ -350,11 +346,8 @@ impl Quiescence<'_, '_, '_> {
     fn require_known_rules(&mut self) -> Option<()> {
         plant_bug!(self.omitted, "known rules", return Some(()));
         let is_unknown = |&predicate: &PredicateId| {
-            let declaration = &self.rules.predicates[predicate];
-            let lacks_guard =
-                declaration.arrival == Some(ArrivalKind::Offer) && declaration.enabled.is_none();
-            lacks_guard
-                || matches!(declaration.kind, PredicateKind::Arbitrary | PredicateKind::Input)
+            let declaration = &self.rules[predicate];
+            is_untranslated(declaration) || declaration.is_input()
         };
         let Some(unknown) = self.cone.difference(&self.late.ended).copied().find(is_unknown) else {
             return Some(());
@@ -372,7 +365,7 @@ impl Quiescence<'_, '_, '_> {
     }
 
     /// Returns the predicates of the cone that nodes store.
-    fn stored(&self) -> BTreeSet<PredicateId> {
+    fn stored(&self) -> PredicateSet {
         self.cone.iter().copied().filter(|&predicate| self.rules.has_state(predicate)).collect()
     }
 

@@ -30,8 +30,7 @@ mod query;
 
 pub(crate) use query::query;
 
-use crate::claims::outline::Outline;
-use crate::claims::{ClaimEvidence, ClaimId, LastQuery, Ledger, RuleName, used_claims};
+use crate::claims::{ClaimEvidence, ClaimId, LastQuery, Ledger, Outline, RuleName, used_claims};
 use crate::context::covers_fair_runs;
 use crate::rule::{Prover, Query, QueryExtent, Rule};
 use classifier::proof_rule::ProofRule;

@@ -5,7 +5,7 @@
 //! at last quiescence. Open keys get a try with what catch-up has found out about tables.
 
 use super::{Agreement, Schedule};
-use crate::claims::confluence::ConfluenceClaim::{self, Ever, Late, Sequence};
+use crate::claims::ConfluenceClaim::{self, Ever, Late, Sequence};
 use crate::claims::{ClaimId, Ledger, ProofClaim};
 use crate::confluence::Dataflow;
 use crate::confluence::arguments::output_claims;
@@ -80,7 +80,7 @@ impl Schedule<'_> {
         let ledger = &mut self.prover.ledger;
         let mut folds = flow.varying_predicates();
         folds.retain(|&fold| {
-            self.context.rules.predicates[fold].is_kept
+            self.context.rules[fold].is_kept
                 && flow.reads_messages(fold)
                 && ledger.proofs_of(&[Ever(fold)]).is_none()
         });
@@ -124,7 +124,7 @@ fn first_open_claim(ledger: &Ledger<'_>) -> Option<ClaimId> {
         let preference = match claim {
             Late(_) if is_fold => 0,
             Sequence(_) if !is_fold => 1,
-            Ever(_) if structure.grows[subject] || rules.predicates[subject].arrival.is_some() => 2,
+            Ever(_) if structure.grows[subject] || rules[subject].arrival.is_some() => 2,
             Late(_) => 3,
             _ => return None,
         };

@@ -7,7 +7,7 @@ use crate::rations;
 use crate::rule::Prover;
 use crate::rules::commutativity::ByCommuting;
 use crate::rules::run_axioms::ByRunAxioms;
-use crate::translate::rules::{ClausalProgram, PredicateId, TimeDomain};
+use crate::translate::{ClausalProgram, PredicateId};
 use dedalus::program::RuleKind;
 
 impl Schedule<'_> {
@@ -69,12 +69,10 @@ impl Schedule<'_> {
 /// or a buffer.
 fn works_in_background(rules: &ClausalProgram) -> bool {
     let brief = rules.brief_predicates();
-    let lasts = |read: &PredicateId| {
-        rules.predicates[*read].time == TimeDomain::Local && !brief.contains(read)
-    };
+    let lasts = |read: &PredicateId| rules[*read].is_local() && !brief.contains(read);
     let mut live = rules.clauses.iter().filter(|clause| !clause.needs_any(&brief));
     live.any(|clause| match clause.kind {
-        RuleKind::Async => rules.predicates[clause.head.predicate].is_message_or_timer(),
+        RuleKind::Async => rules[clause.head.predicate].is_message_or_timer(),
         RuleKind::Inductive => clause.body_predicates().filter(lasts).count() > 1,
         RuleKind::Deductive => false,
     })

@@ -17,7 +17,7 @@ use crate::rations::{QUICK, REPLACEMENT_WORK};
 use crate::rule::Prover;
 use crate::rules::catch_up::ByCatchUp;
 use crate::support::{Justification, ProvedGoal, Support};
-use crate::translate::rules::ProofAssumption;
+use crate::translate::ProofAssumption;
 use classifier::proof_rule::ProofRule;
 use dedalus::graph::reachable;
 use itertools::Itertools as _;

@@ -1,8 +1,7 @@
 //! The order of work on `never` properties and lemmas, first as they are stated and then with
 //! guesses.
 
-use crate::claims::strengthen::Strengthening;
-use crate::claims::{ClaimId, ProofClaim, lemma};
+use crate::claims::{ClaimId, ProofClaim, Strengthening, lemma};
 use crate::context::Context;
 use crate::guess::{SampledRuns, lemmas_about_runs};
 use crate::induction::lemmas::establish_hints;
@@ -316,7 +315,7 @@ impl<'s, 'p> SafetySearch<'s, 'p> {
         // With a rule such as `log(V) :- commit(V)`, a guess about the copy `log` follows easily
         // from the guess about `commit`.
         promising.retain(|&guess| !rules.is_copy(subject(guess)));
-        promising.sort_by_key(|&guess| rules.predicates[subject(guess)].sorts.len());
+        promising.sort_by_key(|&guess| rules[subject(guess)].sorts.len());
 
         for guess in promising {
             if self.try_guess(guess, share) {

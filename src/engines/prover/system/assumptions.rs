@@ -3,8 +3,8 @@
 //! which are bodies that must have no match.
 
 use super::{SymbolicSystem, Version};
-use crate::encoding::{equal, truth};
-use crate::translate::rules::{ClauseLiteral, PredicateId, Statement};
+use crate::encoding::{equal, equal_rows, truth};
+use crate::translate::{ClauseBody, ClauseLiteral, PredicateId, Statement};
 use dedalus::program::cube::{Aspect, RelationAspect};
 use dedalus::program::{Program, RelationId};
 use smt::terms::{AxiomSource, SmtTerm};
@@ -26,7 +26,7 @@ impl SymbolicSystem {
                 // This applies whichever node takes the step.
                 Statement::AllSerial => self.serial_violations(&[truth(true)]),
                 Statement::Serial { roles, nodes } => {
-                    self.serial_violations(&self.is_among(&self.actor, roles, nodes))
+                    self.serial_violations(&self.encoding.is_among(&self.actor, roles, nodes))
                 }
                 Statement::Fifo => self.fifo_violations(program),
                 Statement::Faulty { roles, nodes } => self.faults_outside(roles, nodes),
@@ -46,12 +46,12 @@ impl SymbolicSystem {
     /// Returns the literal that a table has a row, which is `false` if the system lacks the table.
     fn has_row(&self, table: RelationAspect, version: Version, row: &[SmtTerm]) -> ClauseLiteral {
         let copy = self.tables.get(&table).and_then(|copies| copies[version]);
-        self.encoding.has(copy.as_ref(), row)
+        self.encoding.has(copy, row)
     }
 
     /// Returns the body in which a node's next step has an event that has already happened.
     /// For an event, the aspect `Kept` has the facts of that next step.
-    fn happens_again(&self, event: PredicateId, version: Version) -> Vec<ClauseLiteral> {
+    fn happens_again(&self, event: PredicateId, version: Version) -> ClauseBody {
         let row = self.encoding.row(event);
         vec![
             self.has_row((Aspect::Kept, event), version, &row),
@@ -60,7 +60,7 @@ impl SymbolicSystem {
     }
 
     /// Returns the body in which a node's next step has two different events with the same key.
-    fn violates_key(&self, event: PredicateId, key: &[usize]) -> Vec<ClauseLiteral> {
+    fn violates_key(&self, event: PredicateId, key: &[usize]) -> ClauseBody {
         let first = self.encoding.row(event);
         let mut second = self.stamped_row(event, "Y");
         for &column in key {
@@ -69,25 +69,12 @@ impl SymbolicSystem {
         vec![
             self.has_row((Aspect::Kept, event), Version::Before, &first),
             self.has_row((Aspect::Kept, event), Version::Before, &second),
-            !ClauseLiteral::Test(SmtTerm::equal_rows(&first, &second)),
+            !equal_rows(&first, &second),
         ]
     }
 
-    /// Returns literals of which one is true if a node has one of the roles or is one of the
-    /// nodes.
-    fn is_among(
-        &self,
-        node: &SmtTerm,
-        roles: &[PredicateId],
-        nodes: &[SmtTerm],
-    ) -> Vec<ClauseLiteral> {
-        let has_role =
-            roles.iter().map(|role| self.encoding.has(Some(role), std::slice::from_ref(node)));
-        has_role.chain(nodes.iter().map(|named| equal(named, node))).collect()
-    }
-
     /// Returns the bodies in which a node has a fault, although it is none of these.
-    fn faults_outside(&self, roles: &[PredicateId], nodes: &[SmtTerm]) -> Vec<Vec<ClauseLiteral>> {
+    fn faults_outside(&self, roles: &[PredicateId], nodes: &[SmtTerm]) -> Vec<ClauseBody> {
         let mut faults = self.message_faults.clone();
         if let Some(restarts) = self.encoding.program.restarts {
             let actor = std::slice::from_ref(&self.actor);
@@ -96,7 +83,7 @@ impl SymbolicSystem {
 
         let violation = |(node, has_fault): (SmtTerm, ClauseLiteral)| {
             let is_reliable =
-                self.is_among(&node, roles, nodes).into_iter().map(|literal| !literal);
+                self.encoding.is_among(&node, roles, nodes).into_iter().map(|literal| !literal);
             std::iter::once(has_fault).chain(is_reliable).collect()
         };
         faults.into_iter().map(violation).collect()
@@ -112,7 +99,7 @@ impl SymbolicSystem {
 
     /// Returns the bodies in which the actor receives a second message or timer, or anything at
     /// all in its recovery step, although one of the `serial_cases` is true.
-    fn serial_violations(&mut self, serial_cases: &[ClauseLiteral]) -> Vec<Vec<ClauseLiteral>> {
+    fn serial_violations(&mut self, serial_cases: &[ClauseLiteral]) -> Vec<ClauseBody> {
         let mut violations = Vec::new();
         for predicate in self.single_row_deliveries() {
             let stamped = self.stamped_row(predicate, "X");
@@ -132,7 +119,7 @@ impl SymbolicSystem {
 
     /// Returns the bodies in which a message, timer or input arrives in the actor's first step
     /// after a restart. There are none if the system does not track `restarted`.
-    fn arrivals_during_recovery(&self) -> Vec<Vec<ClauseLiteral>> {
+    fn arrivals_during_recovery(&self) -> Vec<ClauseBody> {
         let rules = &self.encoding.program;
         let Some(restarted) = rules.restarted.filter(|restarted| self.local.contains(restarted))
         else {
@@ -143,7 +130,7 @@ impl SymbolicSystem {
         let has_restarted = self.has_row((Aspect::Kept, restarted), Version::Before, actor);
         let mut bodies = Vec::new();
         for (&predicate, copy) in &self.batch {
-            if rules.predicates[predicate].arrival.is_some() {
+            if rules[predicate].arrival.is_some() {
                 let arrives = self.encoding.has(Some(copy), &self.encoding.row(predicate));
                 bodies.push(vec![arrives, has_restarted.clone()]);
             }
@@ -151,7 +138,7 @@ impl SymbolicSystem {
         bodies
     }
 
-    fn fifo_violations(&self, program: &Program) -> Vec<Vec<ClauseLiteral>> {
+    fn fifo_violations(&self, program: &Program) -> Vec<ClauseBody> {
         let connection = |message: PredicateId| program.connection(RelationId(message.0));
         let messages = self.single_row_deliveries();
         let mut violations = Vec::new();
@@ -167,7 +154,7 @@ impl SymbolicSystem {
 
     /// Returns the body in which a message arrives, and an older one on the same channel is still
     /// in flight afterwards.
-    fn overtakes(&self, newer: PredicateId, older: PredicateId) -> Vec<ClauseLiteral> {
+    fn overtakes(&self, newer: PredicateId, older: PredicateId) -> ClauseBody {
         let newer_row = self.stamped_row(newer, "X");
         let older_row = self.stamped_row(older, "Y");
         let newer_envelope = Envelope::new(&newer_row);

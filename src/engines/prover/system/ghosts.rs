@@ -14,56 +14,56 @@
 //! those in L. Since L is reachable, it satisfies all ordinary invariants, provided that these are
 //! proved without the cubes that read `Sometime`.
 
-use super::{SymbolicSystem, Version};
+use super::SymbolicSystem;
+use super::Version::{After, Before, Start};
 use crate::encoding::{EncodedFacts, PredicateCopy, anywhere, equal, insert_copy};
-use crate::translate::rules::{PredicateId, PredicateKind};
-use dedalus::program::cube::{Aspect, RelationAspect};
+use crate::translate::PredicateId;
+use dedalus::program::cube::Aspect::{Ever, Kept, Sent, Sometime};
+use dedalus::program::cube::RelationAspect;
 
 impl SymbolicSystem {
     /// Adds `ever` for all predicates of nodes, and `Sometime` for those in `wanted`.
     pub(super) fn add_ghosts(&mut self, wanted: &[RelationAspect]) {
         for predicate in self.local.clone() {
-            let declaration = &self.encoding.program.predicates[predicate];
+            let declaration = &self.encoding.program[predicate];
             if declaration.is_kept {
-                self.tables
-                    .insert((Aspect::Ever, predicate), self.tables[&(Aspect::Kept, predicate)]);
-            } else if declaration.relation.is_some() || declaration.kind == PredicateKind::Input {
+                self.tables.insert((Ever, predicate), self.tables[&(Kept, predicate)]);
+            } else if declaration.relation.is_some() || declaration.is_input() {
                 self.add_ever(predicate);
             }
         }
 
-        for &table in wanted.iter().filter(|(aspect, _)| *aspect == Aspect::Sometime) {
+        for &table in wanted.iter().filter(|(aspect, _)| *aspect == Sometime) {
             if self.later.is_empty() {
                 self.add_later_state();
             }
             let copy = self.view_in_some_step(table.1);
-            for version in [Version::Before, Version::After, Version::Start] {
+            for version in [Before, After, Start] {
                 self.set_copy(table, version, copy);
             }
         }
     }
 
     fn add_ever(&mut self, predicate: PredicateId) {
-        let table = (Aspect::Ever, predicate);
+        let table = (Ever, predicate);
         let row = self.encoding.row(predicate);
 
         // For an event, `past` also says what must have caused it. For a message, it is about
         // sending.
-        let is_sent = self.encoding.program.predicates[predicate].arrival.is_some();
+        let is_sent = self.encoding.program[predicate].arrival.is_some();
         let mut before = match self.past.get(&predicate) {
             Some(&past) if !is_sent => Some(past),
             _ => self.arbitrary_facts(predicate),
         };
         let mut carried = None;
         if self.encoding.program.is_stored(predicate) {
-            let kept = (Aspect::Kept, predicate);
-            carried = self.copy_of(kept, Version::After);
-            let bodies =
-                [vec![self.encoding.has(before.as_ref(), &row)], vec![self.had(kept, &row)]];
+            let kept = (Kept, predicate);
+            carried = self.copy_of(kept, After);
+            let bodies = [vec![self.encoding.has(before, &row)], vec![self.had(kept, &row)]];
             before = self.encoding.union(predicate, &row, bodies);
-            self.set_copy(table, Version::Start, self.copy_of(kept, Version::Start));
+            self.set_copy(table, Start, self.copy_of(kept, Start));
         }
-        self.set_copy(table, Version::Before, before);
+        self.set_copy(table, Before, before);
 
         let at_actor = |copy: Option<&PredicateId>| {
             vec![self.encoding.has(copy, &row), equal(&row[0], &self.actor)]
@@ -74,7 +74,7 @@ impl SymbolicSystem {
             at_actor(carried.as_ref()),
         ];
         let after = self.encoding.union(predicate, &row, bodies);
-        self.set_copy(table, Version::After, after);
+        self.set_copy(table, After, after);
     }
 
     /// Fills in [`Self::later`] with any supersets of the tables after the step.
@@ -84,19 +84,18 @@ impl SymbolicSystem {
                 self.later.insert(table, versions.after);
             }
             let row = match aspect {
-                Aspect::Ever => self.encoding.row(predicate),
-                Aspect::Sent => self.stamped_row(predicate, "X"),
+                Ever => self.encoding.row(predicate),
+                Sent => self.stamped_row(predicate, "X"),
                 _ => continue,
             };
 
             let encoding = &mut self.encoding;
             let future = encoding.subset(predicate, &row, vec![encoding.is_node(&row[0])]);
-            let bodies =
-                [future, versions.after].map(|copy| vec![encoding.has(copy.as_ref(), &row)]);
+            let bodies = [future, versions.after].map(|copy| vec![encoding.has(copy, &row)]);
             let later = encoding.union(predicate, &row, bodies);
             self.later.insert(table, later);
-            if aspect == Aspect::Ever && encoding.program.predicates[predicate].is_kept {
-                self.later.insert((Aspect::Kept, predicate), later);
+            if aspect == Ever && encoding.program[predicate].is_kept {
+                self.later.insert((Kept, predicate), later);
             }
         }
     }
@@ -111,8 +110,8 @@ impl SymbolicSystem {
         let mut facts = EncodedFacts::new();
         for predicate in sources {
             let row = self.encoding.row(predicate);
-            let has_held = match self.later.get(&(Aspect::Ever, predicate)) {
-                Some(ever) => self.encoding.has(ever.as_ref(), &row),
+            let has_held = match self.later.get(&(Ever, predicate)) {
+                Some(ever) => self.encoding.has(*ever, &row),
                 None => self.encoding.is_node(&row[0]),
             };
             insert_copy(

@@ -10,33 +10,30 @@
 use super::{SymbolicSystem, Version};
 use crate::axioms::now;
 use crate::encoding::{CopyClause, EncodedFacts, PredicateCopy, anywhere, equal, insert_copy};
-use crate::translate::rules::{
-    ArrivalKind, ClauseLiteral, NormalClause, PredicateId, PredicateKind, TimeDomain,
+use crate::translate::{
+    ArrivalKind, ClauseLiteral, NormalClause, PredicateId, PredicateKind, nullary,
+    numbered_variables,
 };
-use dedalus::program::cube::Aspect;
+use dedalus::program::cube::Aspect::{Ever, Flying, Sent};
 use dedalus::program::{Feature, Program, RelationId, RuleKind};
 use smt::terms::{AxiomSource, SmtTerm, Sort};
 
 /// Returns the literal that the step takes a `may` or `must` input, and so receives no message.
 fn takes_input() -> ClauseLiteral {
-    ClauseLiteral::Test(SmtTerm::apply("takes-an-input", Vec::new(), Sort::Bool))
+    ClauseLiteral::Test(nullary("takes-an-input", Sort::Bool))
 }
 
 impl SymbolicSystem {
     /// Returns the variables `{letter}.0`, `{letter}.1`, … for the columns of a predicate, and for
     /// its stamp if it is a message. With the letter `X`, this extends the row of the encoding.
     pub(crate) fn stamped_row(&self, predicate: PredicateId, letter: &str) -> Vec<SmtTerm> {
-        let columns = self.encoding.program.columns((Aspect::Flying, predicate));
-        columns
-            .into_iter()
-            .enumerate()
-            .map(|(index, (_, sort))| SmtTerm::variable(format!("{letter}.{index}"), sort))
-            .collect()
+        let columns = self.encoding.program.columns((Flying, predicate));
+        numbered_variables(&format!("{letter}."), columns.into_iter().map(|(_, sort)| sort))
     }
 
     /// Adds what has happened, and what was sent, set or offered, before the step.
     pub(super) fn add_past(&mut self) {
-        self.past = self.state(Aspect::Ever, Version::Before);
+        self.past = self.state(Ever, Version::Before);
         for predicate in self.local.clone() {
             self.add_past_facts(predicate, RuleKind::Async);
         }
@@ -51,7 +48,7 @@ impl SymbolicSystem {
         // events that a clause reads.
         for clause in rules.clauses_of(predicate).filter(|clause| clause.kind == kind) {
             for read in clause.body_predicates() {
-                let is_local = rules.predicates[read].time == TimeDomain::Local;
+                let is_local = rules[read].is_local();
                 if is_local && self.is_derived_event(read) && !self.past.contains_key(&read) {
                     self.add_past_facts(read, RuleKind::Deductive);
                 }
@@ -61,8 +58,8 @@ impl SymbolicSystem {
 
         let past = self.encoding.define(predicate, PredicateKind::Subset, causes);
         insert_copy(&mut self.past, predicate, past);
-        if rules.predicates[predicate].arrival == Some(ArrivalKind::Message) {
-            self.set_copy((Aspect::Sent, predicate), Version::Before, past);
+        if rules[predicate].is_message() {
+            self.set_copy((Sent, predicate), Version::Before, past);
         }
     }
 
@@ -76,7 +73,7 @@ impl SymbolicSystem {
         clause.body.retain(|literal| match literal {
             ClauseLiteral::Positive(atom) => {
                 encoding.is_static(atom.predicate)
-                    || predicates[atom.predicate].kind == PredicateKind::Input
+                    || predicates[atom.predicate].is_input()
                     || self.is_derived_event(atom.predicate)
             }
             ClauseLiteral::Negative(atom) => encoding.is_static(atom.predicate),
@@ -87,7 +84,7 @@ impl SymbolicSystem {
         let (mut head, mut body) = encoding.instantiate(&clause, &sender, &self.past);
         body.push(encoding.is_node(&head[0]));
 
-        if predicates[clause.head.predicate].arrival == Some(ArrivalKind::Message) {
+        if predicates[clause.head.predicate].is_message() {
             // The stamp is from an earlier step, and only one node took that step.
             let sent_at = SmtTerm::variable("At_", Sort::Int);
             let actor_then = SmtTerm::apply("actor-at", vec![sent_at.clone()], sender.sort());
@@ -101,9 +98,9 @@ impl SymbolicSystem {
     /// Whether a predicate is an event that only deductive rules derive, without recursion.
     fn is_derived_event(&self, predicate: PredicateId) -> bool {
         let rules = &self.encoding.program;
-        let declaration = &rules.predicates[predicate];
+        let declaration = &rules[predicate];
         declaration.is_event
-            && declaration.kind == PredicateKind::Derived
+            && declaration.is_derived()
             && declaration.arrival.is_none()
             && !rules.has_state(predicate)
             && !self.encoding.structure.is_recursive[predicate]
@@ -112,7 +109,7 @@ impl SymbolicSystem {
     /// Adds what the actor receives in its step, along with these `events`.
     pub(super) fn add_batch(&mut self, events: &EncodedFacts) {
         for predicate in self.local.clone() {
-            let declaration = &self.encoding.program.predicates[predicate];
+            let declaration = &self.encoding.program[predicate];
             let arriving = match declaration.arrival {
                 Some(ArrivalKind::Offer) => self.choose_input(predicate),
                 Some(ArrivalKind::Message | ArrivalKind::Timer) => {
@@ -132,7 +129,7 @@ impl SymbolicSystem {
         let row = self.encoding.row(predicate);
         let mut body =
             vec![equal(&row[0], &self.actor), takes_input(), self.is_only_arrival(predicate, &row)];
-        if let Some(enabled) = self.encoding.program.predicates[predicate].enabled {
+        if let Some(enabled) = self.encoding.program[predicate].enabled {
             body.push(self.had(self.idle_table(enabled), &row));
         }
         self.encoding.subset(predicate, &row, body)
@@ -146,9 +143,9 @@ impl SymbolicSystem {
 
         let was_sent = self.encoding.has(self.past.get(&predicate), &stamped);
         let flying = self.encoding.subset(predicate, &stamped, vec![was_sent]);
-        self.set_copy((Aspect::Flying, predicate), Version::Before, flying);
+        self.set_copy((Flying, predicate), Version::Before, flying);
 
-        let was_flying = self.had((Aspect::Flying, predicate), &stamped);
+        let was_flying = self.had((Flying, predicate), &stamped);
         let may_arrive = vec![equal(&row[0], &self.actor), !takes_input(), was_flying];
         let delivered = self.encoding.subset(predicate, &stamped, may_arrive);
         insert_copy(&mut self.delivered, predicate, delivered);
@@ -172,7 +169,7 @@ impl SymbolicSystem {
         predicate: PredicateId,
         row: &[SmtTerm],
     ) -> ClauseLiteral {
-        let only_predicate = SmtTerm::apply("only-arrival", Vec::new(), Sort::Int);
+        let only_predicate = nullary("only-arrival", Sort::Int);
         let only_row = self.encoding.fresh_constants(row);
         ClauseLiteral::Test(SmtTerm::all([
             only_predicate.equals(SmtTerm::integer(predicate.0.into())),
@@ -184,20 +181,20 @@ impl SymbolicSystem {
     pub(super) fn update_messages(&mut self, program: &Program, message: PredicateId) {
         let row = self.encoding.row(message);
         let stamped = self.stamped_row(message, "X");
-        let was_sent = self.had((Aspect::Sent, message), &stamped);
-        let was_flying = self.had((Aspect::Flying, message), &stamped);
+        let was_sent = self.had((Sent, message), &stamped);
+        let was_flying = self.had((Flying, message), &stamped);
         let is_delivered = self.is_delivered(message, &stamped);
         let encoding = &mut self.encoding;
 
         let stamped_now = [&row[..], &[self.actor.clone(), now()]].concat();
         let is_derived = encoding.has(self.step.sent.get(&message), &row);
         let sent_now = encoding.select(message, &stamped_now, vec![is_derived]);
-        let is_sent_now = encoding.has(sent_now.as_ref(), &stamped);
+        let is_sent_now = encoding.has(sent_now, &stamped);
 
         // A duplicated message stays in flight when it arrives. A separate constraint rules this
         // out, so that a proof can tell whether it relies on that.
         let duplicated = encoding.subset(message, &stamped, vec![is_delivered.clone()]);
-        let is_duplicated = encoding.has(duplicated.as_ref(), &stamped);
+        let is_duplicated = encoding.has(duplicated, &stamped);
         if !program.has(Feature::Duplications) {
             encoding.forbid(AxiomSource::NoDuplicates, vec![is_duplicated.clone()]);
         }
@@ -211,17 +208,17 @@ impl SymbolicSystem {
 
         // A fault is charged to the sender. Undeclared duplications are covered at any node.
         let sender = &stamped[row.len()];
-        self.message_faults.push((sender.clone(), encoding.has(lost.as_ref(), &stamped)));
+        self.message_faults.push((sender.clone(), encoding.has(lost, &stamped)));
         if program.has(Feature::Duplications) {
             self.message_faults.push((sender.clone(), is_duplicated.clone()));
         }
 
         let waits = vec![was_flying, !is_delivered];
-        let departs = vec![is_sent_now.clone(), !encoding.has(lost.as_ref(), &stamped)];
+        let departs = vec![is_sent_now.clone(), !encoding.has(lost, &stamped)];
         let flying = encoding.union(message, &stamped, [waits, vec![is_duplicated], departs]);
         let sent = encoding.union(message, &stamped, [vec![was_sent], vec![is_sent_now]]);
-        self.set_copy((Aspect::Flying, message), Version::After, flying);
-        self.set_copy((Aspect::Sent, message), Version::After, sent);
+        self.set_copy((Flying, message), Version::After, flying);
+        self.set_copy((Sent, message), Version::After, sent);
     }
 
     /// Adds the table `flying` of a timer after the step.
@@ -231,7 +228,7 @@ impl SymbolicSystem {
 
         // A `delete` rule cancels a timer, and so does a restart unless the timer is durable.
         let mut survives = Vec::new();
-        for rule in &encoding.program.predicates[timer].cancellations {
+        for rule in &encoding.program[timer].cancellations {
             let key: Vec<SmtTerm> =
                 rule.columns.iter().map(|&column| row[column].clone()).collect();
             survives.push(!encoding.has(self.step.facts.get(&rule.head), &key));
@@ -242,10 +239,10 @@ impl SymbolicSystem {
             survives.push(!encoding.has(self.step.facts.get(&restarts), &row[..1]));
         }
 
-        let waits = vec![self.had((Aspect::Flying, timer), &row), !self.is_delivered(timer, &row)];
+        let waits = vec![self.had((Flying, timer), &row), !self.is_delivered(timer, &row)];
         let is_set_now = vec![encoding.has(self.step.sent.get(&timer), &row)];
         let bodies = [waits, is_set_now].map(|body| [body, survives.clone()].concat());
         let pending = self.encoding.union(timer, &row, bodies);
-        self.update_at_actor((Aspect::Flying, timer), pending);
+        self.update_at_actor((Flying, timer), pending);
     }
 }

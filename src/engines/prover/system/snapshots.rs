@@ -12,9 +12,8 @@
 use super::{SymbolicSystem, Version, Versions, insert_versions};
 use crate::axioms::snapshots::SnapshotStep;
 use crate::encoding::{EncodedFacts, PredicateCopy, insert_copy};
-use crate::translate::rules::PredicateId;
+use crate::translate::{PredicateId, PredicateSet};
 use dedalus::program::cube::Aspect;
-use std::collections::BTreeSet;
 
 impl SymbolicSystem {
     /// Whether a snapshot may show facts of a predicate from the latest step.
@@ -29,11 +28,7 @@ impl SymbolicSystem {
     }
 
     /// Adds the history and the facts of the observers, as [`Aspect::Plain`].
-    pub(super) fn add_snapshots(
-        &mut self,
-        wanted: &BTreeSet<PredicateId>,
-        history: &BTreeSet<PredicateId>,
-    ) {
+    pub(super) fn add_snapshots(&mut self, wanted: &PredicateSet, history: &PredicateSet) {
         let Versions { mut before, mut after, start } = self.local_snapshots(wanted);
 
         for &predicate in history {
@@ -59,12 +54,7 @@ impl SymbolicSystem {
     }
 
     /// Evaluates the observers on a snapshot, and adds their tables and those of the history.
-    fn add_observers(
-        &mut self,
-        version: Version,
-        snapshot: &EncodedFacts,
-        history: &BTreeSet<PredicateId>,
-    ) {
+    fn add_observers(&mut self, version: Version, snapshot: &EncodedFacts, history: &PredicateSet) {
         let guard = self.encoding.guard_at(&self.actor);
         let facts = self.encoding.idle_step(&guard, snapshot, &self.observers).facts;
         for predicate in &self.observers | history {
@@ -73,7 +63,7 @@ impl SymbolicSystem {
     }
 
     /// Returns what snapshots show of the local predicates that are wanted or that observers read.
-    fn local_snapshots(&mut self, wanted: &BTreeSet<PredicateId>) -> Versions<EncodedFacts> {
+    fn local_snapshots(&mut self, wanted: &PredicateSet) -> Versions<EncodedFacts> {
         let mut read = wanted.clone();
         for &observer in &self.observers {
             read.extend(self.encoding.structure.reads(observer));
@@ -89,7 +79,7 @@ impl SymbolicSystem {
                 SnapshotStep::During => self.idle_or_latest(predicate, just_started, 1),
                 SnapshotStep::Either => {
                     let selector = self.arbitrary_versions(predicate);
-                    let width = self.encoding.program.predicates[predicate].sorts.len();
+                    let width = self.encoding.program[predicate].sorts.len();
                     self.idle_or_latest(predicate, selector, width)
                 }
             };
@@ -117,9 +107,9 @@ impl SymbolicSystem {
 
         let mut mixed = idle;
         for version in [Version::Before, Version::After] {
-            let reads_idle = encoding.has(selector[version].as_ref(), &row[..key_width]);
-            let from_idle = vec![encoding.has(idle[version].as_ref(), &row), reads_idle.clone()];
-            let from_latest = vec![encoding.has(latest[version].as_ref(), &row), !reads_idle];
+            let reads_idle = encoding.has(selector[version], &row[..key_width]);
+            let from_idle = vec![encoding.has(idle[version], &row), reads_idle.clone()];
+            let from_latest = vec![encoding.has(latest[version], &row), !reads_idle];
             mixed[version] = encoding.union(predicate, &row, [from_idle, from_latest]);
         }
         mixed

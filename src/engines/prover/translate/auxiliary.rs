@@ -13,7 +13,7 @@ impl ClausalProgram {
         for mut clause in self.clauses.clone() {
             let head = self.predicates[clause.head.predicate].clone();
             let [ClauseLiteral::Positive(source)] = &clause.body[..] else { continue };
-            let reads_steps = self.predicates[source.predicate].time == TimeDomain::Local;
+            let reads_steps = self.predicates[source.predicate].is_local();
             let needs_history = head.is_projection && reads_steps && head.time != TimeDomain::Local;
             if !needs_history {
                 continue;

@@ -11,7 +11,7 @@ mod projection;
 pub(super) use projection::ProjectionKey;
 
 use super::Translator;
-use super::rules::{ClauseAtom, ClauseLiteral, PredicateId, TimeDomain, predicate_of};
+use super::rules::{ClauseAtom, ClauseBody, ClauseLiteral, PredicateId, TimeDomain, predicate_of};
 use super::sorts::{ClassIndex, Classes, NODES};
 use super::untranslated::TranslationError;
 use dedalus::program::{
@@ -50,7 +50,7 @@ pub(super) struct ClauseBuilder<'b, 'p> {
     /// What each variable of the rule stands for.
     variables: Vec<TypedTerm>,
     /// The body so far.
-    pub literals: Vec<ClauseLiteral>,
+    pub literals: ClauseBody,
     /// The literal that the node does not restart. It is separate from the others because it does
     /// not restrict the groups of aggregates.
     restart_guard: Option<ClauseLiteral>,
@@ -213,7 +213,7 @@ impl<'b, 'p> ClauseBuilder<'b, 'p> {
     }
 
     /// Returns the literals for a positive atom that the rule writes with these terms.
-    fn atom_literals(&self, relation: RelationId, terms: Vec<SmtTerm>) -> Vec<ClauseLiteral> {
+    fn atom_literals(&self, relation: RelationId, terms: Vec<SmtTerm>) -> ClauseBody {
         let Translator { program, rules, .. } = &*self.translator;
         let mut arguments: Vec<SmtTerm> =
             self.implicit_location().into_iter().chain(terms).collect();
@@ -229,8 +229,7 @@ impl<'b, 'p> ClauseBuilder<'b, 'p> {
 
         // If all nodes share a static predicate, its location column is dropped later. The atom
         // then no longer implies that `location` is a node, so a separate literal says so.
-        let may_be_shared =
-            rules.predicates[read].time == TimeDomain::Static && rules.predicates[read].is_located;
+        let may_be_shared = rules[read].is_static() && rules[read].is_located;
         if self.viewpoint == Viewpoint::Observer && may_be_shared {
             literals.push(self.translator.node_literal(&location));
         }
@@ -257,7 +256,7 @@ impl<'b, 'p> ClauseBuilder<'b, 'p> {
     fn term_classes(&mut self, relation: RelationId) -> Vec<ClassIndex> {
         let program = self.translator.program;
         let predicate = self.predicate_to_read(relation);
-        let mut classes = self.translator.rules.predicates[predicate].classes.clone();
+        let mut classes = self.translator.rules[predicate].classes.clone();
         if program.relation(relation).builtin {
             // This is `node(#N, M)`.
             classes = vec![NODES, NODES];

@@ -107,7 +107,7 @@ impl Translator<'_> {
     /// sets, `flying m(#N, S), X in S` becomes `flying m.part(#N, X)` if S has no other use.
     fn read_parts(&self, scope: &mut Cube, occurrences: &[usize]) {
         for ((aspect, predicate), row) in scope.present.iter_mut().chain(&mut scope.absent) {
-            let merged = &self.rules.predicates[*predicate];
+            let merged = &self.rules[*predicate];
             let PredicateKind::Aggregate(function, parts) = merged.kind else { continue };
             let value = &mut row[merged.classes.len() - 1];
             let uses =
@@ -160,7 +160,7 @@ impl Translator<'_> {
             // The columns of a message can be followed by its sender and its position.
             let stamp = [NODES, self.classes.fresh()];
             self.classes.mark_ordered(stamp[1]);
-            let classes = self.rules.predicates[*predicate].classes.iter().copied().chain(stamp);
+            let classes = self.rules[*predicate].classes.iter().copied().chain(stamp);
             operands.extend(row.iter().copied().zip(classes));
         }
 

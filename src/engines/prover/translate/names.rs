@@ -19,7 +19,7 @@ pub(crate) fn user_relation(
     }
     match rules.predicates.iter().find(|aggregate| aggregate.members() == Some(predicate)) {
         Some(aggregate) => aggregate.relation,
-        None => rules.predicates[predicate].relation,
+        None => rules[predicate].relation,
     }
 }
 
@@ -53,7 +53,7 @@ pub(crate) fn relation_names(
 /// If a helper has the members of an aggregate, returns the relation of the rule with that
 /// aggregate.
 fn aggregating_relation(rules: &ClausalProgram, members: PredicateId) -> Option<RelationId> {
-    let reads_result = |read: PredicateId| rules.predicates[read].members() == Some(members);
+    let reads_result = |read: PredicateId| rules[read].members() == Some(members);
     let clause = rules.clauses.iter().find(|clause| clause.body_predicates().any(reads_result))?;
-    rules.predicates[clause.head.predicate].relation
+    rules[clause.head.predicate].relation
 }

@@ -14,7 +14,8 @@
 
 use super::body::{ClauseBuilder, Viewpoint};
 use super::rules::{
-    ClauseAtom, ClauseLiteral, ProofAssumption, Statement, TimeDomain, predicate_of, with_location,
+    ClauseAtom, ClauseBody, ClauseLiteral, ProofAssumption, Statement, TimeDomain, predicate_of,
+    with_location,
 };
 use super::sorts::NODES;
 use super::untranslated::{TranslationError, UntranslatedItem};
@@ -235,10 +236,7 @@ impl Translator<'_> {
     }
 
     /// Translates the body of `assume never` or `lemma never`, whose atoms mean "at some time".
-    fn translate_forbidden_body(
-        &mut self,
-        rule: &Rule,
-    ) -> Result<Vec<ClauseLiteral>, TranslationError> {
+    fn translate_forbidden_body(&mut self, rule: &Rule) -> Result<ClauseBody, TranslationError> {
         let mut builder = ClauseBuilder::new(self, rule, TimeDomain::Static, Viewpoint::Observer);
         builder.read_body()?;
         Ok(builder.literals)

@@ -14,11 +14,13 @@ use super::joins::JoinLeaf;
 use super::sorts::{ClassIndex, InnerClasses, ValuePart};
 use super::untranslated::UntranslatedItem;
 use dedalus::function::Function;
+use dedalus::graph::reachable;
 use dedalus::program::cube::{Aspect, Cube, RankRule, RelationAspect};
 use dedalus::program::{Hint, HintKind, RelationId, RuleKind, Value};
 use dedalus::source::Span;
 use smt::terms::{SmtTerm, Sort};
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Index;
 
 pub(crate) use dedalus::program::cube::{PredicateId, predicate_of};
 
@@ -94,6 +96,9 @@ pub(crate) struct TimerCancellation {
     pub columns: Vec<usize>,
 }
 
+/// A set of predicates, in the order of their numbers.
+pub(crate) type PredicateSet = BTreeSet<PredicateId>;
+
 /// A relation of the program, or a helper.
 #[derive(Debug, Clone)]
 pub(crate) struct Predicate {
@@ -138,6 +143,30 @@ pub(crate) struct Predicate {
 }
 
 impl Predicate {
+    pub(crate) fn is_static(&self) -> bool {
+        self.time == TimeDomain::Static
+    }
+
+    pub(crate) fn is_local(&self) -> bool {
+        self.time == TimeDomain::Local
+    }
+
+    pub(crate) fn is_input(&self) -> bool {
+        self.kind == PredicateKind::Input
+    }
+
+    pub(crate) fn is_derived(&self) -> bool {
+        self.kind == PredicateKind::Derived
+    }
+
+    pub(crate) fn is_message(&self) -> bool {
+        self.arrival == Some(ArrivalKind::Message)
+    }
+
+    pub(crate) fn is_offer(&self) -> bool {
+        self.arrival == Some(ArrivalKind::Offer)
+    }
+
     /// Whether a fact that ever holds does so for a first time, as an induction needs. This fails
     /// for observers other than history. Positions range over all integers, including the
     /// infinitely many before the run, and an observer such as `none() :- notin p(#a)` needs no
@@ -191,6 +220,9 @@ pub(crate) enum ClauseLiteral {
         pattern: SmtTerm,
     },
 }
+
+/// A conjunction of literals.
+pub(crate) type ClauseBody = Vec<ClauseLiteral>;
 
 impl std::ops::Not for ClauseLiteral {
     type Output = ClauseLiteral;
@@ -256,7 +288,7 @@ pub(crate) struct NormalClause {
     pub location: Option<SmtTerm>,
     /// The only step in which the clause applies, as for a fact with `@1`.
     pub step: Option<u64>,
-    pub body: Vec<ClauseLiteral>,
+    pub body: ClauseBody,
     /// The rule or the fact that it comes from.
     pub span: Option<Span>,
 }
@@ -266,7 +298,7 @@ impl NormalClause {
     pub(super) fn deductive(
         head: ClauseAtom,
         node: Option<SmtTerm>,
-        body: Vec<ClauseLiteral>,
+        body: ClauseBody,
     ) -> NormalClause {
         NormalClause {
             head,
@@ -278,8 +310,30 @@ impl NormalClause {
         }
     }
 
+    pub(crate) fn is_async(&self) -> bool {
+        self.kind == RuleKind::Async
+    }
+
+    pub(crate) fn is_inductive(&self) -> bool {
+        self.kind == RuleKind::Inductive
+    }
+
+    pub(crate) fn is_deductive(&self) -> bool {
+        self.kind == RuleKind::Deductive
+    }
+
+    /// Iterates over the atoms of the body.
+    pub(crate) fn atoms(&self) -> impl Iterator<Item = &ClauseAtom> {
+        self.body.iter().filter_map(ClauseLiteral::atom)
+    }
+
+    /// Iterates over the positive atoms of the body.
+    pub(crate) fn positive_atoms(&self) -> impl Iterator<Item = &ClauseAtom> {
+        self.body.iter().filter_map(ClauseLiteral::positive_atom)
+    }
+
     pub(super) fn is_deductive_in_every_step(&self) -> bool {
-        self.kind == RuleKind::Deductive && self.step.is_none()
+        self.is_deductive() && self.step.is_none()
     }
 
     /// Iterates over the predicates of the body, including the negated ones.
@@ -288,9 +342,8 @@ impl NormalClause {
     }
 
     /// Whether the body has a positive atom of one of these predicates.
-    pub(crate) fn needs_any(&self, predicates: &BTreeSet<PredicateId>) -> bool {
-        let mut atoms = self.body.iter().filter_map(ClauseLiteral::positive_atom);
-        atoms.any(|atom| predicates.contains(&atom.predicate))
+    pub(crate) fn needs_any(&self, predicates: &PredicateSet) -> bool {
+        self.positive_atoms().any(|atom| predicates.contains(&atom.predicate))
     }
 }
 
@@ -331,7 +384,7 @@ pub enum ProofAssumption {
 #[derive(Debug, Clone)]
 pub(crate) enum Statement {
     /// The body has no match. Its atoms mean "at some time".
-    Never(Vec<ClauseLiteral>),
+    Never(ClauseBody),
     /// All nodes have the same facts of the predicate, so it needs no location.
     Shared(PredicateId),
     /// Each fact of the predicate holds in at most one step.
@@ -341,7 +394,7 @@ pub(crate) enum Statement {
     /// Facts of the predicate in one step are equal if they agree in these columns.
     Key(PredicateId, Vec<usize>),
     /// The body has a match.
-    Exists(Vec<ClauseLiteral>),
+    Exists(ClauseBody),
     /// The members of these roles, and these further nodes, receive one message at a time.
     Serial { roles: Vec<PredicateId>, nodes: Vec<SmtTerm> },
     /// All nodes receive one message at a time.
@@ -390,7 +443,7 @@ pub(crate) struct ClausalProgram {
     /// Each assumption with what it says. One assumption can have several entries.
     pub assumptions: Vec<(ProofAssumption, Statement)>,
     /// For each lemma, the relation of its property and the body that it forbids.
-    pub lemmas: Vec<(RelationId, Vec<ClauseLiteral>)>,
+    pub lemmas: Vec<(RelationId, ClauseBody)>,
     /// Each of [`dedalus::program::Premises::hints`], with predicates. A *hint* is a lemma that
     /// only proofs read, and its *cube* is the conjunction of literals that it forbids.
     pub hints: Vec<Hint>,
@@ -446,10 +499,27 @@ pub(crate) fn escaped(text: &str) -> String {
     text.chars().map(escape).collect()
 }
 
+impl Index<PredicateId> for ClausalProgram {
+    type Output = Predicate;
+
+    fn index(&self, predicate: PredicateId) -> &Predicate {
+        &self.predicates[predicate]
+    }
+}
+
 impl ClausalProgram {
     /// Iterates over the cubes of the hints of one kind.
     pub(crate) fn hints_of(&self, kind: HintKind) -> impl Iterator<Item = &Cube> {
         self.hints.iter().filter(move |hint| hint.kind == kind).map(|hint| &hint.cube)
+    }
+
+    pub(crate) fn predicate_ids(&self) -> impl Iterator<Item = PredicateId> + use<> {
+        PredicateId::range(self.predicates.len())
+    }
+
+    /// Iterates over the predicates with their declarations.
+    pub(crate) fn declarations(&self) -> impl Iterator<Item = (PredicateId, &Predicate)> {
+        PredicateId::enumerate(&self.predicates)
     }
 
     /// Iterates over the predicates whose declarations pass a test.
@@ -457,7 +527,7 @@ impl ClausalProgram {
         &self,
         test: impl Fn(&Predicate) -> bool,
     ) -> impl Iterator<Item = PredicateId> {
-        PredicateId::range(self.predicates.len()).filter(move |&id| test(&self.predicates[id]))
+        self.predicate_ids().filter(move |&id| test(&self[id]))
     }
 
     pub(crate) fn node_sort(&self) -> Sort {
@@ -467,7 +537,7 @@ impl ClausalProgram {
     /// Returns the predicate in the heads of the clauses for a relation. That is its own, except
     /// for a lattice relation, whose clauses derive its *parts*, the values that it then merges.
     pub(crate) fn head_predicate(&self, relation: PredicateId) -> PredicateId {
-        self.predicates[relation].members().unwrap_or(relation)
+        self[relation].members().unwrap_or(relation)
     }
 
     /// Iterates over the clauses with this predicate in their head.
@@ -476,12 +546,12 @@ impl ClausalProgram {
     }
 
     pub(crate) fn has_only_deductive_clauses(&self, predicate: PredicateId) -> bool {
-        self.clauses_of(predicate).all(|clause| clause.kind == RuleKind::Deductive)
+        self.clauses_of(predicate).all(NormalClause::is_deductive)
     }
 
     /// Returns the kind of time with which a literal varies. One without an atom is static.
     pub(crate) fn time_of(&self, literal: &ClauseLiteral) -> TimeDomain {
-        literal.predicate().map_or(TimeDomain::Static, |predicate| self.predicates[predicate].time)
+        literal.predicate().map_or(TimeDomain::Static, |predicate| self[predicate].time)
     }
 
     /// Iterates over the literals of all clauses, lemmas and assumptions.
@@ -511,21 +581,13 @@ impl ClausalProgram {
         &self,
         classes: impl IntoIterator<Item = ClassIndex>,
     ) -> BTreeSet<ClassIndex> {
-        let mut worklist = Vec::from_iter(classes);
-        let mut reached = BTreeSet::new();
-        while let Some(class) = worklist.pop() {
-            if reached.insert(class)
-                && let Some(inner) = self.compounds.get(&class)
-            {
-                worklist.extend(inner.values());
-            }
-        }
-        reached
+        let inner = |class| self.compounds.get(&class).into_iter().flat_map(BTreeMap::values);
+        reachable(classes, |class| inner(class).copied())
     }
 
     /// If a predicate has the parts of a lattice relation, returns that relation's predicate.
     pub(crate) fn merged_from(&self, parts: PredicateId) -> Option<PredicateId> {
-        if !self.predicates[parts].is_part {
+        if !self[parts].is_part {
             return None;
         }
         self.predicates_where(|merged| merged.members() == Some(parts)).next()
@@ -533,22 +595,21 @@ impl ClausalProgram {
 
     /// Whether a node may have facts of a predicate between two steps, or before its first one.
     pub(crate) fn has_state(&self, predicate: PredicateId) -> bool {
-        let stores_facts =
-            |clause: &NormalClause| clause.kind == RuleKind::Inductive || clause.step == Some(1);
-        self.predicates[predicate].is_kept || self.clauses_of(predicate).any(stores_facts)
+        let stores_facts = |clause: &NormalClause| clause.is_inductive() || clause.step == Some(1);
+        self[predicate].is_kept || self.clauses_of(predicate).any(stores_facts)
     }
 
     /// Whether a predicate [has state](Self::has_state), or is a lattice relation whose parts do.
     pub(crate) fn is_stored(&self, predicate: PredicateId) -> bool {
         let parts = self.head_predicate(predicate);
-        self.has_state(if self.predicates[parts].is_part { parts } else { predicate })
+        self.has_state(if self[parts].is_part { parts } else { predicate })
     }
 
     /// Returns the class and the sort of each column of a predicate under an aspect, such as `kept`
     /// or `flying`. Messages that are in flight or were sent have two extra columns: the sender,
     /// and the position at which it sent them.
     pub(crate) fn columns(&self, (aspect, predicate): RelationAspect) -> Vec<(ClassIndex, Sort)> {
-        let Predicate { classes, sorts, arrival, .. } = &self.predicates[predicate];
+        let Predicate { classes, sorts, arrival, .. } = &self[predicate];
         let mut columns: Vec<_> = classes.iter().copied().zip(sorts.iter().cloned()).collect();
         if matches!(aspect, Aspect::Flying | Aspect::Sent) && *arrival == Some(ArrivalKind::Message)
         {
@@ -563,9 +624,9 @@ impl ClausalProgram {
     pub(super) fn dependencies(
         &self,
         roots: impl IntoIterator<Item = PredicateId>,
-        empty: &BTreeSet<PredicateId>,
+        empty: &PredicateSet,
         follows_arrivals: bool,
-    ) -> BTreeSet<PredicateId> {
+    ) -> PredicateSet {
         let mut worklist = Vec::from_iter(roots);
         let mut reached = BTreeSet::new();
         while let Some(index) = worklist.pop() {
@@ -576,12 +637,12 @@ impl ClausalProgram {
 
             for clause in self.clauses_of(index) {
                 let can_fire = !clause.needs_any(empty);
-                let is_followed = follows_arrivals || clause.kind != RuleKind::Async;
+                let is_followed = follows_arrivals || !clause.is_async();
                 if can_fire && is_followed {
                     worklist.extend(clause.body_predicates());
                 }
             }
-            let predicate = &self.predicates[index];
+            let predicate = &self[index];
             if follows_arrivals {
                 worklist.extend(predicate.cancellations.iter().map(|rule| rule.head));
                 worklist.extend(predicate.enabled);
@@ -593,7 +654,7 @@ impl ClausalProgram {
 
     /// Whether a predicate counts, sums or collects facts that change, as a quorum of votes does.
     pub(crate) fn is_counting(&self, predicate: PredicateId) -> bool {
-        let predicate = &self.predicates[predicate];
+        let predicate = &self[predicate];
         let PredicateKind::Aggregate(function, _) = predicate.kind else { return false };
         predicate.time != TimeDomain::Static
             && matches!(
@@ -663,7 +724,7 @@ impl ClausalProgram {
 
     /// Returns an atom whose arguments are the variables `{prefix}0`, `{prefix}1`, and so on.
     pub(crate) fn generic_atom(&self, predicate: PredicateId, prefix: &str) -> ClauseAtom {
-        let sorts = self.predicates[predicate].sorts.iter().enumerate();
+        let sorts = self[predicate].sorts.iter().enumerate();
         let variables = sorts
             .map(|(column, sort)| SmtTerm::variable(format!("{prefix}{column}"), sort.clone()));
         ClauseAtom { predicate, arguments: variables.collect() }

@@ -9,7 +9,8 @@
 //! because each atom whose location might not be a node already has a `node` literal beside it.
 
 use super::rules::{
-    ClausalProgram, ClauseLiteral, NormalClause, PredicateId, PredicateKind, Statement, TimeDomain,
+    ClausalProgram, ClauseLiteral, NormalClause, PredicateId, PredicateKind, PredicateSet,
+    Statement,
 };
 use dedalus::program::cube::{Aspect, Cube, Operand, RelationAspect};
 use std::collections::BTreeSet;
@@ -56,10 +57,10 @@ pub(super) fn drop_locations(rules: &mut ClausalProgram) {
 }
 
 /// Returns the greatest set of candidates that are derived in the same way at each node.
-fn shared_predicates(rules: &ClausalProgram) -> BTreeSet<PredicateId> {
+fn shared_predicates(rules: &ClausalProgram) -> PredicateSet {
     let mut shared = candidates(rules);
     loop {
-        let stays_shared = |&index: &PredicateId| match rules.predicates[index].members() {
+        let stays_shared = |&index: &PredicateId| match rules[index].members() {
             Some(members) => shared.contains(&members),
             None => rules.clauses_of(index).all(|clause| ignores_location(clause, &shared)),
         };
@@ -72,11 +73,11 @@ fn shared_predicates(rules: &ClausalProgram) -> BTreeSet<PredicateId> {
 }
 
 /// Returns the predicates that are static and derived, or assumed to be shared.
-fn candidates(rules: &ClausalProgram) -> BTreeSet<PredicateId> {
+fn candidates(rules: &ClausalProgram) -> PredicateSet {
     let mut candidates = BTreeSet::new();
     for (index, predicate) in PredicateId::enumerate(&rules.predicates) {
         let is_derived = !matches!(predicate.kind, PredicateKind::Input | PredicateKind::Arbitrary);
-        if predicate.time == TimeDomain::Static && predicate.is_located && is_derived {
+        if predicate.is_static() && predicate.is_located && is_derived {
             candidates.insert(index);
         }
     }
@@ -97,7 +98,7 @@ fn candidates(rules: &ClausalProgram) -> BTreeSet<PredicateId> {
 
 /// Whether the node of a clause is a variable that occurs only as the location of the head and of
 /// shared atoms.
-fn ignores_location(clause: &NormalClause, shared: &BTreeSet<PredicateId>) -> bool {
+fn ignores_location(clause: &NormalClause, shared: &PredicateSet) -> bool {
     let mut terms = Vec::from_iter(&clause.head.arguments[1..]);
     for literal in &clause.body {
         match literal.atom() {
@@ -120,7 +121,7 @@ fn ignores_location(clause: &NormalClause, shared: &BTreeSet<PredicateId>) -> bo
 fn drop_locations_in_cube(
     cube: &mut Cube,
     exported: &[usize],
-    shared: &BTreeSet<PredicateId>,
+    shared: &PredicateSet,
     node: PredicateId,
 ) {
     let occurrences = [&cube.variables(), exported].concat();

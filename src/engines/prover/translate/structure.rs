@@ -4,7 +4,8 @@
 //! only for a predicate that [grows](PredicateStructure::grows).
 
 use super::rules::{
-    ClausalProgram, ClauseLiteral, NormalClause, Predicate, PredicateId, PredicateKind, TimeDomain,
+    ClausalProgram, ClauseLiteral, NormalClause, Predicate, PredicateId, PredicateKind,
+    PredicateSet, TimeDomain,
 };
 use dedalus::graph::reachable;
 use dedalus::program::RuleKind::{self, Async, Deductive, Inductive};
@@ -16,7 +17,7 @@ use std::collections::BTreeSet;
 /// How the predicates depend on each other. All vectors but `components` are indexed by predicate.
 #[derive(Debug, Clone)]
 pub(crate) struct PredicateStructure {
-    reads: Vec<BTreeSet<PredicateId>>,
+    reads: Vec<PredicateSet>,
     /// The strongly connected components. Each reads only itself and earlier ones.
     pub components: Vec<Vec<PredicateId>>,
     /// The index of the predicate's entry in `components`.
@@ -70,10 +71,7 @@ impl PredicateStructure {
     }
 
     /// Returns the cone of influence: `roots`, and all predicates that they depend on.
-    pub(crate) fn cone(
-        &self,
-        roots: impl IntoIterator<Item = PredicateId>,
-    ) -> BTreeSet<PredicateId> {
+    pub(crate) fn cone(&self, roots: impl IntoIterator<Item = PredicateId>) -> PredicateSet {
         self.cone_avoiding(roots, &BTreeSet::new())
     }
 
@@ -81,14 +79,14 @@ impl PredicateStructure {
     pub(crate) fn cone_avoiding(
         &self,
         roots: impl IntoIterator<Item = PredicateId>,
-        avoided: &BTreeSet<PredicateId>,
-    ) -> BTreeSet<PredicateId> {
+        avoided: &PredicateSet,
+    ) -> PredicateSet {
         let roots = roots.into_iter().filter(|root| !avoided.contains(root));
         reachable(roots, |predicate| self.reads[predicate].difference(avoided).copied())
     }
 
     /// Returns the predicates on which this one depends directly.
-    pub(crate) fn reads(&self, predicate: PredicateId) -> &BTreeSet<PredicateId> {
+    pub(crate) fn reads(&self, predicate: PredicateId) -> &PredicateSet {
         &self.reads[predicate]
     }
 }
@@ -96,7 +94,7 @@ impl PredicateStructure {
 impl ClausalProgram {
     /// Returns the predicates that no run has a fact of, because all their rules are switched off
     /// or need such a fact.
-    pub(crate) fn dead_predicates(&self) -> BTreeSet<PredicateId> {
+    pub(crate) fn dead_predicates(&self) -> PredicateSet {
         let is_defined = |predicate: &Predicate| {
             matches!(predicate.kind, PredicateKind::Derived | PredicateKind::Aggregate(..))
         };
@@ -238,15 +236,15 @@ impl<'r> Graph<'r> {
     fn growing(&self) -> Vec<bool> {
         let predicates = &self.rules.predicates;
         let is_view = |index: PredicateId| {
-            predicates[index].kind == PredicateKind::Derived
-                && predicates[index].time == TimeDomain::Local
+            predicates[index].is_derived()
+                && predicates[index].is_local()
                 && self.rules.clauses_of(index).all(NormalClause::is_deductive_in_every_step)
         };
         let candidates = PredicateId::range(predicates.len())
             .map(|index| predicates[index].is_kept || is_view(index));
         self.greatest_fixpoint(candidates, |edge, grows| {
             predicates[edge.head].is_kept
-                || predicates[edge.read].time == TimeDomain::Static
+                || predicates[edge.read].is_static()
                 || (edge.is_positive && grows[edge.read])
         })
     }
@@ -264,7 +262,7 @@ impl<'r> Graph<'r> {
         }
 
         for edge in &self.edges {
-            let head = &self.rules.predicates[edge.head];
+            let head = &self.rules[edge.head];
             if head.is_projection && head.time == TimeDomain::Local && is_carried[edge.read] {
                 is_carried[edge.head] = true;
             }

@@ -2,43 +2,38 @@
 //! *brief* (eventually empty) or finite, and which are just views of others.
 
 use super::rules::{
-    AggregateKind, ArrivalKind, ClausalProgram, ClauseLiteral, NormalClause, PredicateId,
-    PredicateKind, PredicateStructure, Statement, TimeDomain,
+    AggregateKind, ClausalProgram, ClauseLiteral, NormalClause, PredicateId, PredicateKind,
+    PredicateSet, PredicateStructure, Statement,
 };
-use dedalus::program::RuleKind;
 use std::collections::BTreeSet;
 
 impl ClausalProgram {
-    /// Returns `roots` and all that a node reads to compute them, if the predicates in `empty` have no
-    /// facts. It stops at what arrives.
+    /// Returns `roots` and all that a node reads to compute them, if the predicates in `empty` have
+    /// no facts. It stops at what arrives.
     pub(crate) fn local_cone(
         &self,
         roots: impl IntoIterator<Item = PredicateId>,
-        empty: &BTreeSet<PredicateId>,
-    ) -> BTreeSet<PredicateId> {
+        empty: &PredicateSet,
+    ) -> PredicateSet {
         let follows_arrivals = false;
         self.dependencies(roots, empty, follows_arrivals)
     }
 
     /// Returns `roots` and all that they depend on, including what decides whether something is
     /// sent, canceled or offered.
-    pub(crate) fn global_cone(
-        &self,
-        roots: impl IntoIterator<Item = PredicateId>,
-    ) -> BTreeSet<PredicateId> {
+    pub(crate) fn global_cone(&self, roots: impl IntoIterator<Item = PredicateId>) -> PredicateSet {
         let follows_arrivals = true;
         self.dependencies(roots, &BTreeSet::new(), follows_arrivals)
     }
 
     /// Whether a predicate is a *view*: each step computes it afresh, with deductive rules alone.
     pub(crate) fn is_view(&self, predicate: PredicateId) -> bool {
-        let declaration = &self.predicates[predicate];
-        let is_deductive =
-            |clause: &NormalClause| clause.kind == RuleKind::Deductive && clause.step.is_none();
-        declaration.time == TimeDomain::Local
+        let declaration = &self[predicate];
+
+        declaration.is_local()
             && !declaration.is_kept
             && matches!(declaration.kind, PredicateKind::Derived | PredicateKind::Aggregate(..))
-            && self.clauses_of(predicate).all(is_deductive)
+            && self.clauses_of(predicate).all(NormalClause::is_deductive_in_every_step)
     }
 
     /// Whether a predicate is a [uniform](Views::Uniform) view.
@@ -46,28 +41,23 @@ impl ClausalProgram {
         self.is_view(predicate) && self.clauses_of(predicate).all(|clause| is_uniform(self, clause))
     }
 
-    /// Returns the predicates that have facts in finitely many steps only, such as input events and the
-    /// messages that only these trigger.
-    pub(crate) fn brief_predicates(&self) -> BTreeSet<PredicateId> {
-        let ending = PredicateId::range(self.predicates.len())
-            .filter(|&predicate| self.predicates[predicate].ends);
+    /// Returns the predicates that have facts in finitely many steps only, such as input events and
+    /// the messages that only these trigger.
+    pub(crate) fn brief_predicates(&self) -> PredicateSet {
+        let ending = self.predicate_ids().filter(|&predicate| self[predicate].ends);
         let eventually_empty = ending.chain(self.restarts).collect();
         propagate_emptiness(self, eventually_empty, &|clause| clause.step.is_some())
     }
 
-    /// Returns whether a run has finitely many different facts of some predicates. A rule with a brief
-    /// atom is no obstacle, because it passes on only finitely many of the values that it reads.
-    pub(crate) fn are_finite(
-        &self,
-        predicates: &BTreeSet<PredicateId>,
-        brief: &BTreeSet<PredicateId>,
-    ) -> bool {
+    /// Returns whether a run has finitely many different facts of some predicates. A rule with a
+    /// brief atom is no obstacle, because it passes on only finitely many of the values that it
+    /// reads.
+    pub(crate) fn are_finite(&self, predicates: &PredicateSet, brief: &PredicateSet) -> bool {
         let follows_arrivals = true;
         self.dependencies(predicates.clone(), brief, follows_arrivals).into_iter().all(|source| {
-            let source = &self.predicates[source];
+            let source = &self[source];
             // If the body of its `may` rule is not translated, an input could have any values.
-            let is_unknown_input =
-                source.arrival == Some(ArrivalKind::Offer) && source.enabled.is_none();
+            let is_unknown_input = source.is_offer() && source.enabled.is_none();
             !source.is_endless && !is_unknown_input
         })
     }
@@ -76,9 +66,7 @@ impl ClausalProgram {
     /// after `nodes replica[3];`.
     pub(crate) fn is_role(&self, predicate: PredicateId) -> bool {
         self.predicates.get(predicate.index()).is_some_and(|predicate| {
-            predicate.time == TimeDomain::Static
-                && predicate.kind == PredicateKind::Input
-                && predicate.classes == [self.node_class]
+            predicate.is_static() && predicate.is_input() && predicate.classes == [self.node_class]
         })
     }
 
@@ -98,13 +86,13 @@ impl ClausalProgram {
 /// each of their clauses needs an empty predicate or `is_disabled`.
 pub(crate) fn propagate_emptiness(
     rules: &ClausalProgram,
-    mut empty: BTreeSet<PredicateId>,
+    mut empty: PredicateSet,
     is_disabled: &dyn Fn(&NormalClause) -> bool,
-) -> BTreeSet<PredicateId> {
+) -> PredicateSet {
     loop {
         let count_before = empty.len();
-        for (predicate, declaration) in PredicateId::enumerate(&rules.predicates) {
-            if declaration.time != TimeDomain::Local || empty.contains(&predicate) {
+        for (predicate, declaration) in rules.declarations() {
+            if !declaration.is_local() || empty.contains(&predicate) {
                 continue;
             }
             let is_empty = match declaration.kind {
@@ -128,12 +116,11 @@ pub(crate) fn propagate_emptiness(
 /// Returns the predicates that have no facts if only `updates` arrive, and no node restarts.
 pub(crate) fn empty_without_other_arrivals(
     rules: &ClausalProgram,
-    updates: &BTreeSet<PredicateId>,
-) -> BTreeSet<PredicateId> {
+    updates: &PredicateSet,
+) -> PredicateSet {
     let mut empty = BTreeSet::from_iter(rules.restarts);
-    for (predicate, declaration) in PredicateId::enumerate(&rules.predicates) {
-        let is_event =
-            declaration.time == TimeDomain::Local && declaration.kind == PredicateKind::Input;
+    for (predicate, declaration) in rules.declarations() {
+        let is_event = declaration.is_local() && declaration.is_input();
         if is_event && !updates.contains(&predicate) {
             empty.insert(predicate);
         }
@@ -144,7 +131,7 @@ pub(crate) fn empty_without_other_arrivals(
     for &update in updates {
         rules.predicates[update].kind = PredicateKind::Input;
     }
-    propagate_emptiness(&rules, empty, &|clause| clause.kind == RuleKind::Async)
+    propagate_emptiness(&rules, empty, &|clause| clause.is_async())
 }
 
 /// Which predicates count as views.
@@ -163,7 +150,7 @@ fn is_uniform(rules: &ClausalProgram, clause: &NormalClause) -> bool {
     let mut used_as_data = Vec::new();
     for mut literal in clause.body.iter().cloned().chain([head]) {
         let is_at_node = literal.atom().is_some_and(|atom| {
-            rules.predicates[atom.predicate].is_located && atom.arguments.first() == Some(node)
+            rules[atom.predicate].is_located && atom.arguments.first() == Some(node)
         });
         let terms = literal.terms_mut();
         let data = if is_at_node { &terms[1..] } else { &terms[..] };
@@ -182,19 +169,17 @@ fn is_uniform(rules: &ClausalProgram, clause: &NormalClause) -> bool {
 pub(crate) fn basis(
     rules: &ClausalProgram,
     structure: &PredicateStructure,
-    wanted: &BTreeSet<PredicateId>,
-    known: &BTreeSet<PredicateId>,
+    wanted: &PredicateSet,
+    known: &PredicateSet,
     kind: Views,
-) -> BTreeSet<PredicateId> {
+) -> PredicateSet {
     let mut views = structure.cone(wanted.clone());
     views.retain(|&predicate| match kind {
         _ if known.contains(&predicate) => false,
         Views::All => rules.is_view(predicate),
         Views::Uniform => rules.is_uniform_view(predicate),
     });
-    let non_views = PredicateId::range(rules.predicates.len())
-        .filter(|predicate| !views.contains(predicate))
-        .collect();
+    let non_views = rules.predicate_ids().filter(|predicate| !views.contains(predicate)).collect();
 
     let mut replaced = structure.cone_avoiding(wanted.clone(), &non_views);
     replaced.retain(|&view| {
@@ -211,7 +196,7 @@ fn is_opaque(
     predicate: PredicateId,
 ) -> bool {
     let is_opaque_aggregate = matches!(
-        rules.predicates[predicate].kind,
+        rules[predicate].kind,
         PredicateKind::Aggregate(
             AggregateKind::Count
                 | AggregateKind::Sum
@@ -228,13 +213,13 @@ fn is_opaque(
 pub(crate) fn unfold_views(
     rules: &ClausalProgram,
     structure: &PredicateStructure,
-    wanted: &BTreeSet<PredicateId>,
-    views: &BTreeSet<PredicateId>,
-) -> BTreeSet<PredicateId> {
+    wanted: &PredicateSet,
+    views: &PredicateSet,
+) -> PredicateSet {
     let mut read = wanted.clone();
     for &view in views {
         read.extend(structure.reads(view));
     }
-    read.retain(|&predicate| !views.contains(&predicate) && rules.predicates[predicate].is_located);
+    read.retain(|&predicate| !views.contains(&predicate) && rules[predicate].is_located);
     read
 }

@@ -9,8 +9,9 @@ use super::{Effect, EffectCopies, Item, Subject, Translation, Usage};
 use crate::audit::evaluate::ClauseEvaluator;
 use crate::encoding::{EncodedFacts, StepEncoding, anywhere};
 use crate::system::{SymbolicSystem, Version};
-use crate::translate::rules::{
-    ClauseLiteral, PredicateId, PredicateKind, ProofAssumption, Statement, TimeDomain, predicate_of,
+use crate::translate::{
+    ClauseLiteral, PredicateId, PredicateKind, PredicateSet, ProofAssumption, Statement,
+    TimeDomain, predicate_of,
 };
 use dedalus::program::{Premise, Program, RelationId, Rule, RuleKind, When};
 use std::collections::{BTreeMap, BTreeSet};
@@ -29,7 +30,7 @@ impl<'e> SubjectEncoder<'e> {
         let rules = evaluator.rules;
         let mut encoding = system.encoding.clone();
         let mut given = EncodedFacts::new();
-        for predicate in PredicateId::range(rules.predicates.len()) {
+        for predicate in rules.predicate_ids() {
             let is_about_restarts = [rules.restarts, rules.restarted].contains(&Some(predicate));
             if evaluator.relation(predicate).is_some() || is_about_restarts {
                 let copy =
@@ -45,7 +46,7 @@ impl<'e> SubjectEncoder<'e> {
         let ClauseEvaluator { program, rules } = self.evaluator;
         let mut subjects = Vec::new();
         for (relation, mut items) in items_by_head(program) {
-            let kind = rules.predicates[rules.head_predicate(predicate_of(relation))].kind;
+            let kind = rules[rules.head_predicate(predicate_of(relation))].kind;
             // An arbitrary relation has no clauses, and `between` has the axioms about rings
             // instead.
             if kind == PredicateKind::Arbitrary || program.premises.between == Some(relation) {
@@ -93,7 +94,7 @@ impl<'e> SubjectEncoder<'e> {
     fn encode_relation(&mut self, relation: RelationId, items: &[Item]) -> Translation {
         let ClauseEvaluator { program, rules } = self.evaluator;
         let written = rules.head_predicate(predicate_of(relation));
-        let mut copies = match rules.predicates[written].time {
+        let mut copies = match rules[written].time {
             TimeDomain::Static => {
                 self.include_given(written, written);
                 EffectCopies::from([(Effect::Holds, Some(written))])
@@ -138,7 +139,7 @@ impl<'e> SubjectEncoder<'e> {
         let ClauseEvaluator { program, rules } = self.evaluator;
         let written = rules.head_predicate(predicate_of(relation));
         // For an offer (an input of a `may` or `must` rule), this helper has the body of its rule.
-        let input_guard = rules.predicates[written].enabled;
+        let input_guard = rules[written].enabled;
 
         // The cone is the set of predicates whose clauses the step evaluates.
         let mut cone = BTreeSet::from([predicate_of(relation), written]);
@@ -193,18 +194,14 @@ impl<'e> SubjectEncoder<'e> {
     }
 
     /// Evaluates the predicates in `cone` at all nodes, and returns them together with the state.
-    fn encode_everywhere(
-        &mut self,
-        state: &EncodedFacts,
-        cone: &BTreeSet<PredicateId>,
-    ) -> EncodedFacts {
+    fn encode_everywhere(&mut self, state: &EncodedFacts, cone: &PredicateSet) -> EncodedFacts {
         let guard = self.encoding.guard_at(&anywhere(self.evaluator.rules));
         self.encoding.step(&guard, state, &EncodedFacts::new(), cone).facts
     }
 
     /// Returns the helpers through which some predicates read relations, such as the groups of
     /// their aggregates.
-    fn helpers_read_by(&self, predicates: &BTreeSet<PredicateId>) -> BTreeSet<PredicateId> {
+    fn helpers_read_by(&self, predicates: &PredicateSet) -> PredicateSet {
         let structure = &self.encoding.structure;
         let read = predicates.iter().flat_map(|&predicate| structure.reads(predicate)).copied();
         structure.cone_avoiding(read, &self.given.keys().copied().collect())

@@ -7,7 +7,7 @@
 //! A method returns `None` for what it cannot describe, which is then left unconstrained.
 
 use crate::audit::evaluate::ClauseEvaluator;
-use crate::translate::sorts::ValuePart;
+use crate::translate::{ValuePart, nullary};
 use dedalus::function::Function;
 use dedalus::lattice::Lattice;
 use dedalus::program::rule::BinaryOperator;
@@ -143,7 +143,7 @@ pub(super) struct BodyConstraints<'c> {
 
 impl<'c> BodyConstraints<'c> {
     pub(super) fn new(evaluator: ClauseEvaluator<'c>, rule: &Rule, set_size: usize) -> Self {
-        let actor = SmtTerm::apply("actor", Vec::new(), Sort::Int);
+        let actor = nullary("actor", Sort::Int);
         let mut body = BodyConstraints {
             evaluator,
             set_size,
@@ -379,7 +379,7 @@ impl<'c> BodyConstraints<'c> {
 
         // Without a name, each use would copy the term, which is exponential in a chain of
         // bindings.
-        let name = SmtTerm::apply(format!("result{}", self.required.len()), Vec::new(), Sort::Int);
+        let name = nullary(format!("result{}", self.required.len()), Sort::Int);
         self.required.push(name.clone().equals(term));
         Some(SymbolicValue::Scalar(name))
     }
@@ -445,8 +445,7 @@ impl<'c> BodyConstraints<'c> {
     }
 
     fn fresh_scalar(&mut self) -> SymbolicValue {
-        let unknown =
-            SmtTerm::apply(format!("unknown{}", self.unknowns.len()), Vec::new(), Sort::Int);
+        let unknown = nullary(format!("unknown{}", self.unknowns.len()), Sort::Int);
         self.unknowns.push(unknown.clone());
         SymbolicValue::Scalar(unknown)
     }

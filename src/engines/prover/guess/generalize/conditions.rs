@@ -4,14 +4,14 @@
 //! costs. Only columns of the same [class](crate::translate::sorts) are compared.
 
 use super::{MEMBER_COST, NEGATION_COST, ROLE_COST};
-use crate::cubes::{self, Column, CubeComparison};
+use crate::cubes::{
+    self, Aspect, Column, Cube, CubeComparison, Destructor, Operand, RelationAspect,
+};
 use crate::guess::{BadState, Vocabulary};
-use crate::translate::rules::{ClausalProgram, PredicateId, STAMP};
-use crate::translate::sorts::ValuePart;
+use crate::translate::{ClausalProgram, PredicateId, STAMP, ValuePart};
 use dedalus::program::Comparator::{Eq, Gt, Le, Lt, Ne};
 use dedalus::program::Value;
-use dedalus::program::cube::Operand::{self, Constant, Plus, Remainder, Variable};
-use dedalus::program::cube::{Aspect, Cube, Destructor, RelationAspect};
+use dedalus::program::cube::Operand::{Constant, Plus, Remainder, Variable};
 use itertools::Itertools as _;
 use smt::terms::{SmtTerm, Sort, TermHead};
 use std::collections::BTreeSet;
@@ -162,8 +162,8 @@ impl<'b> Builder<'b> {
         let rules = self.rules;
         let heads =
             rules.clauses.iter().filter(|clause| clause.step == Some(1)).map(|clause| &clause.head);
-        let values = heads
-            .flat_map(|head| head.arguments.iter().zip(&rules.predicates[head.predicate].classes));
+        let values =
+            heads.flat_map(|head| head.arguments.iter().zip(&rules[head.predicate].classes));
         let constant = |term: &SmtTerm| {
             Some(Constant(rules.constants.iter().find(|constant| constant.term == *term)?.value))
         };
@@ -256,7 +256,7 @@ impl<'b> Builder<'b> {
     /// wildcard. The stamp of a message, which is its sender and time, gets only wildcards.
     fn negated_rows(&self, table: RelationAspect) -> Vec<Vec<Operand>> {
         let (_, predicate) = table;
-        let width = self.rules.predicates[predicate].sorts.len();
+        let width = self.rules[predicate].sorts.len();
         let mut rows = vec![Vec::new()];
         for (column, (class, _)) in self.rules.columns(table).into_iter().enumerate() {
             let mut options = Vec::new();
@@ -281,7 +281,7 @@ impl<'b> Builder<'b> {
         let is_wildcard =
             |operand| matches!(operand, Variable(number) if number >= self.columns.len());
         let has_variables = |class| self.variables_of(class).next().is_some();
-        std::iter::zip(row, &self.rules.predicates[predicate].classes)
+        std::iter::zip(row, &self.rules[predicate].classes)
             .filter(|&(&operand, &class)| is_wildcard(operand) && has_variables(class))
             .count()
     }

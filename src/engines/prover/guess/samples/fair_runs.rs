@@ -4,7 +4,7 @@ use super::WORK_PER_FACT;
 use crate::context::Context;
 use crate::instances::InstanceGenerator;
 use crate::instances::trace::{RandomRun, agree, facts_of};
-use crate::translate::rules::{PredicateId, predicate_of};
+use crate::translate::{PredicateId, PredicateSet, predicate_of};
 use dedalus::program::{Fact, Key, Program, RelationId};
 use itertools::{Itertools as _, iproduct};
 use semantics::snapshot::located;
@@ -25,7 +25,7 @@ const MAX_RUN_WORK: usize = 1 << 13;
 #[derive(Debug, Default)]
 pub(crate) struct RefutedClaims {
     /// Two runs differ in the facts that hold at some time.
-    pub ever: BTreeSet<PredicateId>,
+    pub ever: PredicateSet,
     /// A run has two facts that agree in this many leading columns, including the location.
     pub unique: BTreeSet<(PredicateId, usize)>,
     /// A step replaces a row, and the new value in this column does not compare to the old like

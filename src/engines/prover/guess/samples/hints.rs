@@ -9,13 +9,11 @@ use super::reachable::{
     with_small_steps,
 };
 use super::recorder::Recorder;
-use crate::cubes::{CubeMatcher, NumericFacts};
+use crate::cubes::{Aspect, Cube, CubeMatcher, NumericFacts};
 use crate::instances::generate::ORIGINAL_SEED;
 use crate::instances::trace::RandomRun;
 use crate::instances::{GeneratedInstance, InstanceGenerator};
-use crate::translate::rules::ClausalProgram;
-use crate::translate::translate;
-use dedalus::program::cube::{Aspect, Cube};
+use crate::translate::{ClausalProgram, translate};
 use dedalus::program::{HintKind, Program};
 use dedalus::schedule::ScheduledStep;
 use semantics::budget::Budget;
@@ -84,12 +82,12 @@ impl<'t> Tester<'t> {
             let records = match self.rules.hints[hint].kind {
                 HintKind::States if has_match(cube, &states) => {
                     let replay = |steps| run_until_match(self.recorder(steps)?, cube);
-                    shortened(replay(steps.clone())?, replay)
+                    shortened(steps.clone(), replay)?
                 }
                 HintKind::States => return None,
                 HintKind::Runs => {
                     let replay = |steps| self.whole_run_with_match(steps, cube);
-                    shortened(replay(steps.clone())?, replay)
+                    shortened(steps.clone(), replay)?
                 }
                 HintKind::Rest => {
                     let FairRun { records, late_states } = fair_run.as_ref()?;
@@ -104,7 +102,7 @@ impl<'t> Tester<'t> {
     }
 
     fn recorder(&self, steps: Vec<ScheduledStep>) -> Option<Recorder<'t>> {
-        Recorder::new(Simulation::memoizing(self.program, self.budget), steps, self.rules)
+        Recorder::new(self.program, self.rules, steps, self.budget)
     }
 
     /// Returns the first state of a run and the one after each step, until they get too large.

@@ -5,20 +5,19 @@
 use super::recorder::Recorder;
 use super::{MAX_WORK, STEPS_PER_NODE};
 use crate::context::Context;
-use crate::cubes::{self, CubeMatcher, NumericFacts};
+use crate::cubes::{self, Aspect, Cube, CubeMatcher, NumericFacts, RelationAspect};
 use crate::instances::generate::ORIGINAL_SEED;
 use crate::instances::trace::random_steps;
 use crate::instances::{GeneratedInstance, InstanceGenerator};
 use crate::rations;
-use crate::translate::rules::ClausalProgram;
+use crate::translate::ClausalProgram;
 use dedalus::program::Program;
-use dedalus::program::cube::{Aspect, Cube, RelationAspect};
 use dedalus::schedule::{Schedule, ScheduledStep};
 use rand::SeedableRng as _;
 use rand::rngs::ChaCha8Rng;
 use rand::seq::SliceRandom as _;
+use semantics::StepRecord;
 use semantics::budget::Budget;
-use semantics::{Simulation, StepRecord};
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
@@ -69,14 +68,10 @@ pub(crate) fn sample_states(context: &Context<'_>, set: SampleSet) -> (Vec<Numer
         if states.len() >= MAX_STATES || work >= max_work || budget.check().is_err() {
             break;
         }
-        let Some(GeneratedInstance { program: instance, .. }) =
-            instance_for_run(&generator, seed, random)
-        else {
-            continue;
-        };
+        let Some(instance) = instance_for_run(&generator, seed, random) else { continue };
+        let instance = instance.program;
         let schedule = steps_of_run(&instance, set, seed, &budget);
-        let simulation = Simulation::memoizing(&instance, &budget);
-        if let Some(recorder) = Recorder::new(simulation, schedule, rules) {
+        if let Some(recorder) = Recorder::new(&instance, rules, schedule, &budget) {
             work += add_states_of_run(&mut states, recorder);
         }
     }
@@ -170,8 +165,9 @@ pub(crate) fn sample_steps(context: &Context<'_>) -> Vec<Rc<SampledStep>> {
         }
 
         let schedule = steps_of_run(&instance, SampleSet::Training, seed, &budget);
-        let simulation = Simulation::memoizing(&instance, &budget);
-        let Some(mut recorder) = Recorder::new(simulation, schedule, rules) else { continue };
+        let Some(mut recorder) = Recorder::new(&instance, rules, schedule, &budget) else {
+            continue;
+        };
         let mut before = Rc::new(recorder.current_state());
         while before.row_count() < MAX_ROWS
             && let Some(record) = recorder.take_step()
@@ -211,7 +207,7 @@ impl SimulatedViolation {
 /// lattice values that a step sends.
 pub(super) fn is_recorded(rules: &ClausalProgram, cube: &Cube) -> bool {
     let reads_sent_parts = |(aspect, predicate): RelationAspect| {
-        matches!(aspect, Aspect::Flying | Aspect::Sent) && rules.predicates[predicate].is_part
+        matches!(aspect, Aspect::Flying | Aspect::Sent) && rules[predicate].is_part
     };
     !cubes::tables(cube).any(reads_sent_parts)
 }
@@ -238,12 +234,10 @@ pub(crate) fn find_violation(context: &Context<'_>, cube: &Cube) -> Option<Simul
     let mut instances = Vec::from_iter(instances.take_while(|_| budget.check().is_ok()));
     instances.sort_by_key(|(_, _, text)| text.is_some());
     let violations = instances.into_iter().filter_map(|(seed, program, instance)| {
-        let simulation = || Simulation::memoizing(&program, &budget);
         let schedule = steps_of_run(&program, SampleSet::Training, seed, &budget);
-        let records = run_until_match(Recorder::new(simulation(), schedule, rules)?, cube)?;
-        let records = shortened(records, |steps| {
-            run_until_match(Recorder::new(simulation(), steps, rules)?, cube)
-        });
+        let records = shortened(schedule, |steps| {
+            run_until_match(Recorder::new(&program, rules, steps, &budget)?, cube)
+        })?;
         Some(SimulatedViolation { program, instance, records })
     });
     violations.take(MAX_VIOLATIONS).min_by_key(|run| (run.instance.is_some(), run.records.len()))
@@ -264,16 +258,17 @@ pub(super) fn run_until_match(mut recorder: Recorder<'_>, cube: &Cube) -> Option
     }
 }
 
-/// Leaves out one step after the other, as long as `replay` still finds the violation.
+/// If `replay` finds a violation, leaves out one step after the other, as long as it still does.
 pub(super) fn shortened(
-    mut records: Vec<StepRecord>,
+    steps: Vec<ScheduledStep>,
     replay: impl Fn(Vec<ScheduledStep>) -> Option<Vec<StepRecord>>,
-) -> Vec<StepRecord> {
+) -> Option<Vec<StepRecord>> {
+    let mut records = replay(steps)?;
     for index in (0..records.len()).rev() {
         let others = records.iter().enumerate().filter(|&(position, _)| position != index);
         if let Some(shorter) = replay(others.map(|(_, record)| record.scheduled()).collect()) {
             records = shorter;
         }
     }
-    records
+    Some(records)
 }

@@ -2,13 +2,12 @@
 //! [transition system](crate::system).
 
 use super::encode_fact;
+use crate::cubes::Aspect::{self, Ever, Flying, Kept, Latest, Plain, Sent};
 use crate::cubes::{NumericFacts, NumericRow};
-use crate::translate::rules::{
-    AggregateKind, ClausalProgram, PredicateId, PredicateKind, TimeDomain, predicate_of,
-};
-use dedalus::program::cube::Aspect;
+use crate::translate::{AggregateKind, ClausalProgram, PredicateId, PredicateKind, predicate_of};
 use dedalus::program::{Fact, NodeId, Program, RelationId, When};
 use dedalus::schedule::ScheduledStep;
+use semantics::budget::Budget;
 use semantics::snapshot::VisibleNodes;
 use semantics::{Simulation, StepRecord};
 
@@ -26,29 +25,28 @@ pub(super) struct Recorder<'r> {
 impl<'r> Recorder<'r> {
     /// Returns `None` if the program has static views, and they cannot be evaluated.
     pub(super) fn new(
-        mut simulation: Simulation<'r>,
-        steps: Vec<ScheduledStep>,
+        program: &'r Program,
         rules: &'r ClausalProgram,
+        steps: Vec<ScheduledStep>,
+        budget: &'r Budget,
     ) -> Option<Self> {
-        let program = simulation.program();
-        let is_stored = PredicateId::range(rules.predicates.len())
-            .map(|predicate| rules.is_stored(predicate))
-            .collect();
+        let mut simulation = Simulation::memoizing(program, budget);
+        let is_stored = rules.predicate_ids().map(|predicate| rules.is_stored(predicate)).collect();
         let encoder = Encoder { program, rules, is_stored };
         let mut past = NumericFacts::default();
         for node in program.node_ids() {
-            past.add((Aspect::Plain, rules.node), vec![encoder.node(node)]);
+            past.add((Plain, rules.node), vec![encoder.node(node)]);
         }
         for node in program.node_ids() {
             for fact in initial_facts(program, node) {
                 if encoder.is_stored[fact.relation] {
-                    encoder.add(&mut past, Aspect::Ever, node, &fact);
+                    encoder.add(&mut past, Ever, node, &fact);
                 }
             }
         }
         for fact in static_views(&mut simulation, rules)? {
             let (predicate, values) = encode_fact(program, rules, None, &fact);
-            past.add((Aspect::Plain, predicate), values);
+            past.add((Plain, predicate), values);
             add_values(&mut past, &fact);
         }
         Some(Recorder { simulation, steps: steps.into_iter(), encoder, past, position: 0 })
@@ -63,12 +61,12 @@ impl<'r> Recorder<'r> {
         let stored = record.carried.iter().filter(|fact| is_stored[fact.relation]);
         for fact in record.derived.iter().chain(stored) {
             if rules.predicates[fact.relation].relation.is_some() {
-                self.encoder.add(&mut self.past, Aspect::Ever, record.node, fact);
+                self.encoder.add(&mut self.past, Ever, record.node, fact);
             }
         }
         for fact in &record.recorded {
             let (predicate, values) = encode_fact(program, rules, None, fact);
-            self.past.add((Aspect::Plain, predicate), values);
+            self.past.add((Plain, predicate), values);
             add_values(&mut self.past, fact);
         }
         self.remove_delivered(&record);
@@ -81,7 +79,7 @@ impl<'r> Recorder<'r> {
     fn remove_delivered(&mut self, record: &StepRecord) {
         for message in &record.delivered {
             let (predicate, rows) = self.encoder.parts(record.node, &message.fact);
-            let flying = self.past.rows.entry((Aspect::Flying, predicate)).or_default();
+            let flying = self.past.rows.entry((Flying, predicate)).or_default();
             for mut prefix in rows {
                 prefix.extend(message.from.map(|sender| self.encoder.node(sender)));
                 let copies = flying.extract_if(.., |row| row.values.starts_with(&prefix));
@@ -102,11 +100,11 @@ impl<'r> Recorder<'r> {
                 values.extend(stamp);
                 // Unlike the other tables, this one is in the order of sending, and may have
                 // duplicates.
-                let flying = self.past.rows.entry((Aspect::Flying, predicate)).or_default();
+                let flying = self.past.rows.entry((Flying, predicate)).or_default();
                 for _ in 0..record.copies(message) {
                     flying.push(NumericRow { values: values.clone(), first_step: 0, last_step: 0 });
                 }
-                self.past.add((Aspect::Sent, predicate), values);
+                self.past.add((Sent, predicate), values);
             }
         }
     }
@@ -117,10 +115,10 @@ impl<'r> Recorder<'r> {
         for node in self.encoder.program.node_ids() {
             self.add_kept(&mut state, node);
             for fact in self.simulation.latest(node).into_iter().flatten() {
-                self.encoder.add(&mut state, Aspect::Latest, node, fact);
+                self.encoder.add(&mut state, Latest, node, fact);
             }
             for timer in self.simulation.timers(node).iter() {
-                self.encoder.add(&mut state, Aspect::Flying, node, timer);
+                self.encoder.add(&mut state, Flying, node, timer);
             }
         }
         state
@@ -141,7 +139,7 @@ impl<'r> Recorder<'r> {
         } else if simulation.boots(node)
             && let Some(restarted) = encoder.rules.restarted
         {
-            state.add((Aspect::Kept, restarted), vec![encoder.node(node)]);
+            state.add((Kept, restarted), vec![encoder.node(node)]);
         }
         for fact in simulation.carried(node) {
             encoder.add_kept(state, node, fact, Storage::Stored);
@@ -170,8 +168,8 @@ impl Encoder<'_> {
 
     fn add(&self, state: &mut NumericFacts, aspect: Aspect, node: NodeId, fact: &Fact) {
         let (predicate, values) = encode_fact(self.program, self.rules, Some(node), fact);
-        let is_static = self.rules.predicates[predicate].time == TimeDomain::Static;
-        state.add((if is_static { Aspect::Plain } else { aspect }, predicate), values);
+        let is_static = self.rules[predicate].is_static();
+        state.add((if is_static { Plain } else { aspect }, predicate), values);
         add_values(state, fact);
     }
 
@@ -180,14 +178,14 @@ impl Encoder<'_> {
         let fits =
             |predicate: PredicateId| self.is_stored[predicate] == (storage == Storage::Stored);
         if fits(predicate_of(fact.relation)) {
-            self.add(state, Aspect::Kept, node, fact);
+            self.add(state, Kept, node, fact);
         }
         if let PredicateKind::Aggregate(AggregateKind::Collection, elements) =
             self.rules.predicates[fact.relation].kind
             && fits(elements)
         {
             for row in self.parts(node, fact).1 {
-                state.add((Aspect::Kept, elements), row);
+                state.add((Kept, elements), row);
             }
         }
     }
@@ -197,7 +195,7 @@ impl Encoder<'_> {
     fn parts(&self, node: NodeId, fact: &Fact) -> (PredicateId, Vec<Vec<i64>>) {
         let (predicate, values) = encode_fact(self.program, self.rules, Some(node), fact);
         if let PredicateKind::Aggregate(AggregateKind::Collection, elements) =
-            self.rules.predicates[predicate].kind
+            self.rules[predicate].kind
             && let Some(set) = fact.values.last().and_then(|set| set.elements())
         {
             let key = &values[..values.len() - 1];
@@ -224,7 +222,7 @@ fn static_views(simulation: &mut Simulation<'_>, rules: &ClausalProgram) -> Opti
     let is_view = |relation: RelationId| {
         let declaration = &rules.predicates[relation];
         program.relation(relation).observer
-            && declaration.time == TimeDomain::Static
+            && declaration.is_static()
             && !matches!(declaration.kind, PredicateKind::BuiltIn(_))
     };
     if !program.observers.iter().any(|rule| is_view(rule.head.relation)) {

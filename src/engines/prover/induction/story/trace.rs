@@ -11,19 +11,18 @@
 //!   db  row(version: 1)
 //! ```
 
+use super::plain_tables;
 use crate::counterexample::CounterexampleLine;
 use crate::counterexample::printer::ModelPrinter;
-use crate::cubes::NumericFacts;
+use crate::cubes::{Aspect, NumericFacts, RelationAspect};
 use crate::encoding::EncodedFacts;
 use crate::induction::{Induction, Obligation, ShownFacts};
 use crate::system::Version;
-use crate::translate::names::{remembered_message, user_relation};
-use crate::translate::rules::{
-    AggregateKind, ArrivalKind, ClausalProgram, PredicateId, PredicateKind, TimeDomain,
-    predicate_of,
+use crate::translate::{
+    AggregateKind, ArrivalKind, ClausalProgram, PredicateId, PredicateKind, predicate_of,
+    remembered_message, user_relation,
 };
 use dedalus::program::Program;
-use dedalus::program::cube::{Aspect, RelationAspect};
 use itertools::Itertools as _;
 use smt::instantiation::PartialModel;
 use std::collections::BTreeMap;
@@ -77,8 +76,7 @@ pub(super) fn lines(
         }
     }
     if let Some(ShownFacts { label, copies, .. }) = &obligation.conclusion {
-        let tables = copies.iter().map(|(&predicate, &copy)| ((Aspect::Plain, predicate), copy));
-        let facts = writer.state(&tables.collect());
+        let facts = writer.state(&plain_tables(copies));
         writer.add_section(label, facts);
     }
     if obligation.second.is_some() {
@@ -158,7 +156,7 @@ impl TraceWriter<'_, '_> {
                 .inputs
                 .iter()
                 .find(|rule| predicate_of(rule.offer) == predicate);
-            let prefix = match (input, self.rules.predicates[predicate].arrival) {
+            let prefix = match (input, self.rules[predicate].arrival) {
                 (Some(rule), _) if rule.is_fair => "must ",
                 (_, Some(ArrivalKind::Message)) => "",
                 (_, Some(ArrivalKind::Timer)) => "timer ",
@@ -184,7 +182,7 @@ impl TraceWriter<'_, '_> {
 
         for (predicate, row) in self.rows(&system.step.sent) {
             let Some(fact) = self.fact(predicate, &row) else { continue };
-            match self.rules.predicates[predicate].arrival {
+            match self.rules[predicate].arrival {
                 Some(ArrivalKind::Message) => {
                     texts.push(format!("sends {fact} to {}", self.node(row[0])))
                 }
@@ -204,9 +202,11 @@ impl TraceWriter<'_, '_> {
 
     /// Returns the rows that the model gives to some copies, each with its predicate.
     fn rows(&self, copies: &EncodedFacts) -> Vec<(PredicateId, Vec<i64>)> {
-        let tables =
-            copies.iter().map(|(&predicate, &copy)| ((Aspect::Plain, predicate), copy)).collect();
-        let facts = NumericFacts::in_model(&self.obligation.encoding.rules, &tables, self.model);
+        let facts = NumericFacts::in_model(
+            &self.obligation.encoding.rules,
+            &plain_tables(copies),
+            self.model,
+        );
         facts
             .rows
             .into_iter()
@@ -222,8 +222,8 @@ impl TraceWriter<'_, '_> {
 
     /// Whether the first column of a predicate is a node, under which its facts are listed.
     fn has_location(&self, predicate: PredicateId) -> bool {
-        let declaration = &self.rules.predicates[predicate];
-        let is_located_view = declaration.time == TimeDomain::Static
+        let declaration = &self.rules[predicate];
+        let is_located_view = declaration.is_static()
             && declaration.classes.first() == Some(&self.rules.node_class)
             && declaration.relation.is_some_and(|relation| {
                 declaration.classes.len() > self.program.relation(relation).arity
@@ -238,7 +238,7 @@ impl TraceWriter<'_, '_> {
         }
         let message = remembered_message(self.program, predicate);
         let relation = message.or_else(|| user_relation(self.program, self.rules, predicate))?;
-        let declaration = &self.rules.predicates[predicate];
+        let declaration = &self.rules[predicate];
         let location = usize::from(self.has_location(predicate));
         let columns = declaration.classes.iter().zip(row).skip(location);
         let mut values: Vec<String> =

@@ -5,9 +5,9 @@ use super::law::Cue::{False, Needed, True};
 use super::law::{Law, moments, moved};
 use super::steps::Stage::Holds;
 use super::steps::{Described, StepTheory};
-use crate::claims::confluence::Direction;
+use crate::claims::Direction;
 use crate::encoding::equal;
-use crate::translate::rules::{AggregateKind, ClauseLiteral, PredicateId, PredicateKind};
+use crate::translate::{AggregateKind, ClauseLiteral, PredicateId, PredicateKind};
 use dedalus::plant_bug;
 use smt::terms::SmtTerm;
 
@@ -16,9 +16,7 @@ const COMPARISON_COST: u8 = 100;
 
 impl StepTheory<'_> {
     pub(super) fn congruence_laws(&self, predicate: Described) -> Vec<Law> {
-        if let PredicateKind::Aggregate(function, members) =
-            self.rules.predicates[predicate.id()].kind
-        {
+        if let PredicateKind::Aggregate(function, members) = self.declaration(predicate).kind {
             let Some(members) = self.described(members) else { return Vec::new() };
             return self.aggregate_laws(predicate, function, members);
         }
@@ -39,8 +37,7 @@ impl StepTheory<'_> {
         let stratum = |member: PredicateId| structure.deductive_component[member];
         let members =
             self.local.iter().copied().filter(|&member| stratum(member) == stratum(predicate));
-        let merges =
-            members.clone().any(|member| self.rules.predicates[member].members().is_some());
+        let merges = members.clone().any(|member| self.rules[member].members().is_some());
         if structure.is_recursive[predicate] && !merges { members.collect() } else { Vec::new() }
     }
 
@@ -52,7 +49,7 @@ impl StepTheory<'_> {
         members: Described,
     ) -> Vec<Law> {
         let [t, u] = moments();
-        let row = self.encoding.row(aggregate.id());
+        let row = self.row(aggregate);
         let key = Vec::from_iter(0..row.len() - 1);
         let member = self.other_row(members.id(), &key);
 
@@ -98,7 +95,7 @@ impl StepTheory<'_> {
     /// in U.
     fn recursion_law(&self, view: Described, recursion: &[PredicateId]) -> Law {
         let [t, u] = moments();
-        let row = self.encoding.row(view.id());
+        let row = self.row(view);
         let fact = |moment| self.at(Holds, view, moment, &row);
         let copies =
             Vec::from_iter(recursion.iter().filter_map(|&member| self.copy(Holds, member)));
@@ -123,12 +120,11 @@ impl StepTheory<'_> {
     /// Iterates over the columns that are the same throughout a derivation, such as a batch.
     fn fixed_columns(&self, recursion: &[PredicateId]) -> impl Iterator<Item = usize> {
         let view = recursion[0];
-        let width = if recursion.len() == 1 { self.rules.predicates[view].sorts.len() } else { 0 };
+        let width = if recursion.len() == 1 { self.rules[view].sorts.len() } else { 0 };
         (1..width).filter(move |&column| {
             plant_bug!(self.omitted, "fixed columns", return true);
             self.rules.clauses_of(view).all(|clause| {
-                let atoms = clause.body.iter().filter_map(ClauseLiteral::atom);
-                let mut premises = atoms.filter(|atom| atom.predicate == view);
+                let mut premises = clause.atoms().filter(|atom| atom.predicate == view);
                 premises.all(|atom| atom.arguments[column] == clause.head.arguments[column])
             })
         })

@@ -6,10 +6,10 @@ use super::law::{self, Law, moments, same_run};
 use super::steps::Stage::Holds;
 use super::steps::StepTheory;
 use crate::encoding::{equal, truth};
-use crate::translate::rules::{
-    AggregateKind, ClauseLiteral, PredicateId, PredicateKind, TimeDomain,
+use crate::translate::sorts::overloaded;
+use crate::translate::{
+    AggregateKind, ClassIndex, ClauseLiteral, Predicate, PredicateId, PredicateKind,
 };
-use crate::translate::sorts::{ClassIndex, overloaded};
 use dedalus::plant_bug;
 use itertools::{Itertools as _, iproduct};
 use smt::terms::{AxiomSource, SmtTerm, Sort};
@@ -35,8 +35,7 @@ impl StepTheory<'_> {
             self.local.iter().copied().filter(|&aggregate| !structure.is_deterministic[aggregate]);
         let received =
             Vec::from_iter(received.filter(|&aggregate| self.rules.is_counting(aggregate)));
-        let is_static =
-            self.rules.predicates_where(|predicate| predicate.time == TimeDomain::Static);
+        let is_static = self.rules.predicates_where(Predicate::is_static);
         let expected = Vec::from_iter(is_static.chain(self.local.clone()));
 
         let mut laws = Vec::new();
@@ -67,7 +66,7 @@ impl StepTheory<'_> {
     ) -> [Law; 2] {
         let pair = [&part.identity[..], &whole.identity].concat();
         let (helper, _) = self.helper(name, PredicateKind::Input, &pair);
-        let are_equal = self.encoding.has(Some(&helper), &pair);
+        let are_equal = self.encoding.atom(helper, &pair);
         let results = [part.has_result.clone(), whole.has_result.clone()];
         let is_large = ClauseLiteral::Test(whole.size.clone().at_most(part.size.clone()));
 
@@ -87,8 +86,7 @@ impl StepTheory<'_> {
 
     /// Returns `None` unless a predicate counts or collects. Its variables start with `prefix`.
     fn group(&self, aggregate: PredicateId, step: &SmtTerm, prefix: &str) -> Option<Group> {
-        let PredicateKind::Aggregate(function, members) = self.rules.predicates[aggregate].kind
-        else {
+        let PredicateKind::Aggregate(function, members) = self.rules[aggregate].kind else {
             return None;
         };
         let row = self.rules.generic_atom(aggregate, prefix).arguments;
@@ -100,7 +98,7 @@ impl StepTheory<'_> {
         };
 
         // Two rules may list the same fields in different orders.
-        let classes = &self.rules.predicates[members].classes;
+        let classes = &self.rules[members].classes;
         let fields =
             Vec::from_iter((key.len()..classes.len()).sorted_by_key(|&column| classes[column]));
         let mut member = self.rules.generic_atom(members, prefix).arguments;
@@ -111,7 +109,7 @@ impl StepTheory<'_> {
         let time = Vec::from_iter((!self.encoding.is_static(aggregate)).then(|| step.clone()));
         let holds = |predicate, row: &[SmtTerm]| {
             let copy = self.copy(Holds, predicate).unwrap_or(predicate);
-            self.encoding.has(Some(&copy), &[&time, row].concat())
+            self.encoding.atom(copy, &[&time, row].concat())
         };
         Some(Group {
             identity: [&time, key].concat(),

@@ -11,7 +11,7 @@ use super::law::{
 use super::steps::Stage::*;
 use super::steps::{Described, StepTheory};
 use crate::encoding::{anywhere, equal};
-use crate::translate::rules::{ClauseLiteral, PredicateId, PredicateKind, predicate_of};
+use crate::translate::{ClauseLiteral, PredicateId, PredicateKind, predicate_of};
 use dedalus::plant_bug;
 use dedalus::program::RelationId;
 use smt::terms::{AxiomSource, SmtTerm, Sort};
@@ -70,8 +70,7 @@ impl StepTheory<'_> {
             }
             if brief.contains(&predicate) {
                 own.push(Law::given([fact(&t), is_late(&t)]));
-            } else if self.is_sure_to_arrive(predicate) && !self.rules.predicates[predicate].is_kept
-            {
+            } else if self.is_sure_to_arrive(predicate) && !self.rules[predicate].is_kept {
                 own.extend(self.recurrence_laws(described));
             }
             laws.extend(self.about("fair", predicate, own));
@@ -81,7 +80,7 @@ impl StepTheory<'_> {
 
     /// Whether each fact of a predicate that is sent also arrives, in a later step.
     pub(super) fn is_sure_to_arrive(&self, predicate: PredicateId) -> bool {
-        let declaration = &self.rules.predicates[predicate];
+        let declaration = &self.rules[predicate];
         plant_bug!(self.omitted, "not cancelled", return declaration.is_message_or_timer());
         declaration.is_message_or_timer() && declaration.cancellations.is_empty()
     }
@@ -98,8 +97,7 @@ impl StepTheory<'_> {
     fn correspondence_laws(&self, other: fn(&SmtTerm) -> SmtTerm, domain: PredicateId) -> [Law; 3] {
         let [t, u] = moments();
         let node = anywhere(self.rules);
-        let applies =
-            |step: &SmtTerm| self.encoding.has(Some(&domain), &[step.clone(), node.clone()]);
+        let applies = |step: &SmtTerm| self.encoding.atom(domain, &[step.clone(), node.clone()]);
         let cues = |step| [Term(other(step)), True(applies(step))];
 
         [
@@ -125,7 +123,7 @@ impl StepTheory<'_> {
         let program = self.context.program;
         let rule = &program.environment.inputs[program.input_rule(RelationId(offer.id().0))?];
         let [t, u] = moments();
-        let row = self.encoding.row(offer.id());
+        let row = self.row(offer);
         let law = Law::given([self.at(Holds, offer, &t, &row)]);
 
         if !rule.is_fair {
@@ -136,7 +134,7 @@ impl StepTheory<'_> {
             return Some(first_for_current_step(taken.fold(law, Law::case)).into());
         }
 
-        let guard = self.described(self.rules.predicates[offer.id()].enabled?)?;
+        let guard = self.described(self.declaration(offer).enabled?)?;
         let is_taken = self.at(Holds, offer, &u, &row);
         let is_disabled = !self.at(Idle, guard, &u, &row);
         plant_bug!(self.omitted, "stays enabled", is_disabled = is_taken.clone());
@@ -151,10 +149,10 @@ impl StepTheory<'_> {
     /// In that case it has *ceased*: neither that step nor any late one sends it.
     fn recurrence_laws(&mut self, predicate: Described) -> [Law; 2] {
         let [t, u] = moments();
-        let row = self.encoding.row(predicate.id());
-        let name = format!("ceased!{}", self.rules.predicates[predicate.id()].name);
+        let row = self.row(predicate);
+        let name = format!("ceased!{}", self.declaration(predicate).name);
         let (ceased, _) = self.helper(&name, PredicateKind::Input, &row);
-        let has_ceased = self.encoding.has(Some(&ceased), &row);
+        let has_ceased = self.encoding.atom(ceased, &row);
         let fact = |stage, moment: &SmtTerm| self.at(stage, predicate, moment, &row);
         let sender = anywhere(self.rules);
 

@@ -5,14 +5,14 @@
 //! where the whole body of some rule held. This carries a seal through any number of stages.
 
 use super::law::Cue::{False, Needed, True};
-use super::law::{self, Law, before, equal_rows, moments, same_run, up_to};
+use super::law::{self, Law, before, moments, same_run, up_to};
 use super::reasons::received_sources;
 use super::steps::Stage::*;
 use super::steps::{Described, StepTheory};
 use crate::axioms::integer_variable;
 use crate::confluence::Dataflow;
-use crate::encoding::{anywhere, equal, truth};
-use crate::translate::rules::{ArrivalKind, ClauseLiteral, NormalClause, PredicateId, Statement};
+use crate::encoding::{anywhere, equal, equal_rows, truth};
+use crate::translate::{ArrivalKind, ClauseLiteral, NormalClause, PredicateId, Statement};
 use dedalus::plant_bug;
 use dedalus::program::{RelationId, RuleKind};
 use itertools::{Itertools as _, iproduct};
@@ -36,7 +36,7 @@ impl StepTheory<'_> {
         let assumed = self.context.structure.cone(self.rules.predicates_in_assumptions());
         for described in self.all_described() {
             let predicate = described.id();
-            let declaration = &self.rules.predicates[predicate];
+            let declaration = &self.rules[predicate];
             if declaration.is_kept {
                 laws.extend(self.about("kept", predicate, self.kept_laws(described)));
             } else if self.rules.has_state(predicate) {
@@ -52,7 +52,7 @@ impl StepTheory<'_> {
         laws.extend(self.counting_laws());
 
         for (first, second) in self.pairs_of_arrivals() {
-            if self.rules.predicates[first.id()].arrival == Some(ArrivalKind::Offer) {
+            if self.declaration(first).is_offer() {
                 let name = self.pair_name("input-alone", first.id(), second.id());
                 laws.push(Law { name, ..self.only_one_arrives(first, second, truth(true)) });
             }
@@ -84,7 +84,7 @@ impl StepTheory<'_> {
     /// Assumptions read an event as "at some time", which is the same in both runs.
     fn event_law(&self, event: Described) -> Law {
         let [t] = moments();
-        let row = self.encoding.row(event.id());
+        let row = self.row(event);
         Law::given([self.at(Holds, event, &t, &row)])
             .derives(self.encoding.has(Some(&event.id()), &row))
     }
@@ -100,7 +100,7 @@ impl StepTheory<'_> {
     /// A kept fact is there from the start, or from the step that first gains it, and then stays.
     fn kept_laws(&self, predicate: Described) -> Vec<Law> {
         let [t, u] = moments();
-        let row = self.encoding.row(predicate.id());
+        let row = self.row(predicate);
         let fact = |stage, moment| self.at(stage, predicate, moment, &row);
         let step = |moment| self.step(moment, &row[0]);
         let is_initial = self.is_initial(predicate, &row);
@@ -152,8 +152,7 @@ impl StepTheory<'_> {
 
     /// Returns an atom that must hold in a step for a clause to fire, if possible a passing one.
     fn occasion(&self, clause: &NormalClause, step: &SmtTerm, node: &SmtTerm) -> ClauseLiteral {
-        let atoms = clause.body.iter().filter_map(ClauseLiteral::positive_atom);
-        let mut reads = atoms.filter_map(|atom| self.described(atom.predicate));
+        let mut reads = clause.positive_atoms().filter_map(|atom| self.described(atom.predicate));
         match reads.find(|read| !self.context.structure.grows[read.id()]) {
             Some(passing) => self.at(Holds, passing, step, &self.other_row(passing.id(), &[0])),
             None => self.step(step, node),
@@ -164,7 +163,7 @@ impl StepTheory<'_> {
     /// between has changed that.
     fn mutable_laws(&self, predicate: Described) -> Vec<Law> {
         let [t, u, v] = moments();
-        let row = self.encoding.row(predicate.id());
+        let row = self.row(predicate);
         let fact = |stage, moment| self.at(stage, predicate, moment, &row);
         let step = |moment| self.step(moment, &row[0]);
         let is_initial = self.is_initial(predicate, &row);
@@ -210,7 +209,7 @@ impl StepTheory<'_> {
     /// Returns the literals that a step V before T has a fact, and does not store it again.
     fn drops(&self, predicate: Described) -> [ClauseLiteral; 5] {
         let [t, _, v] = moments();
-        let row = self.encoding.row(predicate.id());
+        let row = self.row(predicate);
         let fact = |stage| self.at(stage, predicate, &v, &row);
         [self.step(&v, &row[0]), fact(Holds), before(&v, &t), !fact(Next), self.chance(&v)]
     }
@@ -219,7 +218,7 @@ impl StepTheory<'_> {
     /// only if a step in between has dropped it.
     pub(super) fn dropped_after_write(&self, predicate: Described) -> Law {
         let [t, u, v] = moments();
-        let row = self.encoding.row(predicate.id());
+        let row = self.row(predicate);
         let fact = |stage, moment| self.at(stage, predicate, moment, &row);
         Law::given([fact(Next, &u), before(&u, &t), !fact(Stored, &t)])
             .case(self.drops(predicate).into_iter().chain([before(&u, &v)]))
@@ -227,9 +226,9 @@ impl StepTheory<'_> {
 
     /// What arrives was sent earlier, or is an input that the idle step offers.
     fn arrival_laws(&self, predicate: Described) -> Vec<Law> {
-        let declaration = &self.rules.predicates[predicate.id()];
+        let declaration = self.declaration(predicate);
         let [t, u, v] = moments();
-        let row = self.encoding.row(predicate.id());
+        let row = self.row(predicate);
         let arrives = self.at(Arrived, predicate, &t, &row);
         let is_step = self.step(&t, &row[0]);
         let was_sent = [is_step.clone(), self.at(Sent, predicate, &u, &row), before(&u, &t)];
@@ -253,10 +252,10 @@ impl StepTheory<'_> {
             },
         };
         let awaited = received_sources(&Dataflow::of(self.context), predicate.id());
-        if declaration.arrival == Some(ArrivalKind::Message) && !awaited.is_empty() {
+        if declaration.is_message() && !awaited.is_empty() {
             support = support.explained(&format!(
                 "{} depends on {}",
-                self.context.names([predicate.id()]),
+                self.name(predicate),
                 self.context.names(awaited)
             ));
         }
@@ -267,8 +266,8 @@ impl StepTheory<'_> {
 
     /// Leaves out the parts of lattice values, of which one message can have several.
     fn pairs_of_arrivals(&self) -> Vec<(Described, Described)> {
-        let arrivals = self.all_described().into_iter().filter(|predicate| {
-            let declaration = &self.rules.predicates[predicate.id()];
+        let arrivals = self.all_described().into_iter().filter(|&predicate| {
+            let declaration = self.declaration(predicate);
             plant_bug!(self.omitted, "several parts", return declaration.arrival.is_some());
             declaration.arrival.is_some() && !declaration.is_part
         });
@@ -326,7 +325,7 @@ impl StepTheory<'_> {
         };
         let input = self.described(*input)?;
         let [t, u] = moments();
-        let row = self.encoding.row(input.id());
+        let row = self.row(input);
         let fact = |moment, row: &[SmtTerm]| self.at(Holds, input, moment, row);
 
         Some(match statement {
@@ -353,19 +352,11 @@ impl StepTheory<'_> {
         let serial_cases = match statement {
             Statement::Fifo => return Vec::from_iter(self.fifo_law(first, second)),
             Statement::AllSerial => vec![truth(true)],
-            Statement::Serial { roles, nodes } => {
-                let has_role = |role| self.encoding.has(Some(role), std::slice::from_ref(&node));
-                roles
-                    .iter()
-                    .map(has_role)
-                    .chain(nodes.iter().map(|named| equal(named, &node)))
-                    .collect()
-            }
+            Statement::Serial { roles, nodes } => self.encoding.is_among(&node, roles, nodes),
             _ => Vec::new(),
         };
 
-        let travels =
-            |predicate: Described| self.rules.predicates[predicate.id()].is_message_or_timer();
+        let travels = |predicate: Described| self.declaration(predicate).is_message_or_timer();
         if first > second || !travels(first) || !travels(second) {
             return Vec::new();
         }
@@ -386,7 +377,7 @@ impl StepTheory<'_> {
 
         let [t, u, v, w, any] = moments();
         let sender = anywhere(self.rules);
-        let newer_row = self.encoding.row(newer.id());
+        let newer_row = self.row(newer);
         let older_row = self.other_row(older.id(), &[0]);
         let is_older = before(&v, &u);
         plant_bug!(self.omitted, "earlier steps", is_older = up_to(&v, &u));
@@ -407,8 +398,7 @@ impl StepTheory<'_> {
                 up_to(&w, &t),
             ])
             .on(cues.into_iter().chain(steps.map(True)));
-        let [newer_name, older_name] =
-            [newer, older].map(|message| self.context.names([message.id()]));
+        let [newer_name, older_name] = [newer, older].map(|message| self.name(message));
         let reason = format!("{newer_name} cannot overtake {older_name}");
         Some(law.explained(&reason).without_causes().costing(if newer == older {
             UPDATE_COST

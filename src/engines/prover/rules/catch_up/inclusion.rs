@@ -8,17 +8,15 @@
 use super::fairness::late_step;
 use super::law::Cue::{False, Needed, True};
 use super::law::{
-    Law, actor, before, constant_for, current, equal_rows, in_first_run, is_late, moments, moved,
-    same_run, up_to,
+    Law, actor, before, constant_for, current, in_first_run, is_late, moments, moved, same_run,
+    up_to,
 };
 use super::steps::Stage::{self, *};
 use super::steps::{Described, StepTheory};
 use super::{CatchUpObligation, Phase};
-use crate::claims::confluence::Direction;
-use crate::encoding::{equal, truth};
-use crate::translate::rules::{
-    ArrivalKind, ClauseAtom, ClauseLiteral, NormalClause, PredicateId, PredicateKind,
-};
+use crate::claims::Direction;
+use crate::encoding::{equal, equal_rows, truth};
+use crate::translate::{ClauseAtom, ClauseBody, ClauseLiteral, NormalClause, PredicateId};
 use dedalus::plant_bug;
 use dedalus::program::RuleKind;
 use smt::terms::SmtTerm;
@@ -57,18 +55,15 @@ impl StepTheory<'_> {
         predicate: Described,
         better: Option<Direction>,
     ) -> Option<Vec<CatchUpObligation>> {
-        let declaration = &self.rules.predicates[predicate.id()];
+        let declaration = self.declaration(predicate);
         let may_be_cancelled =
             declaration.is_message_or_timer() && !self.is_sure_to_arrive(predicate.id());
-        if declaration.kind != PredicateKind::Derived || may_be_cancelled {
+        if !declaration.is_derived() || may_be_cancelled {
             return None;
         }
 
-        let title = format!(
-            "every run derives the {} that one run does",
-            self.context.names([predicate.id()])
-        );
-        let obligation = |phase, body: Vec<ClauseLiteral>, row: &[SmtTerm]| {
+        let title = format!("every run derives the {} that one run does", self.name(predicate));
+        let obligation = |phase, body: ClauseBody, row: &[SmtTerm]| {
             let violation = [
                 vec![Law::fact(body.clone())],
                 self.late_splits(&body),
@@ -77,7 +72,7 @@ impl StepTheory<'_> {
             .concat();
             CatchUpObligation { title: title.clone(), phase, violation }
         };
-        if declaration.arrival == Some(ArrivalKind::Offer) {
+        if declaration.is_offer() {
             let row = self.some_row(predicate.id());
             let is_taken = self.at(Holds, predicate, &current(), &row);
             return Some(vec![obligation(Phase::Input, vec![is_taken], &row)]);
@@ -120,7 +115,7 @@ impl StepTheory<'_> {
     }
 
     /// Returns the head and the body of a clause in the step S, with constants for its variables.
-    fn fired_in_current_step(&self, clause: &NormalClause) -> (Vec<SmtTerm>, Vec<ClauseLiteral>) {
+    fn fired_in_current_step(&self, clause: &NormalClause) -> (Vec<SmtTerm>, ClauseBody) {
         let (mut row, mut body) = self.firing(clause, &actor(self.rules));
         let [t] = moments();
         for term in body.iter_mut().flat_map(ClauseLiteral::terms_mut).chain(&mut row) {
@@ -137,7 +132,7 @@ impl StepTheory<'_> {
 
     fn phase_of(&self, clause: &NormalClause, body: &[ClauseLiteral]) -> Phase {
         plant_bug!(self.omitted, "lower strata", return Phase::Effect);
-        if clause.kind != RuleKind::Deductive {
+        if !clause.is_deductive() {
             return Phase::Effect;
         }
 
@@ -185,7 +180,7 @@ impl StepTheory<'_> {
         better: Option<Direction>,
     ) -> Vec<Law> {
         let [t] = moments();
-        let any_row = self.encoding.row(predicate.id());
+        let any_row = self.row(predicate);
         let (pattern, is_as_good) = covering(row, better);
         let fixed = row.len() - usize::from(better.is_some());
         let general = [&any_row[..fixed], &pattern[fixed..]].concat();
@@ -207,7 +202,7 @@ impl StepTheory<'_> {
         }
 
         // These special cases make the solver ask why a rule does not fire.
-        let gained = if self.rules.predicates[predicate.id()].is_kept { Fresh } else { Holds };
+        let gained = if self.declaration(predicate).is_kept { Fresh } else { Holds };
         let is_step = True(self.step(&t, &actor(self.rules)));
         for stage in [gained, Next, Sent] {
             let law = Law::given([self.at(stage, predicate, &t, row), !in_first_run(&t)]);
@@ -227,7 +222,7 @@ impl StepTheory<'_> {
         phase: &Phase,
     ) -> Vec<Law> {
         let [t] = moments();
-        let row = self.encoding.row(predicate.id());
+        let row = self.row(predicate);
         let stratum = |member: PredicateId| self.context.structure.deductive_component[member];
         let is_complete = match phase {
             Phase::Unconditional | Phase::Holding | Phase::Storing | Phase::Input => false,
@@ -267,10 +262,10 @@ impl StepTheory<'_> {
         predicate: Described,
         better: Option<Direction>,
         stage: Stage,
-        condition: Vec<ClauseLiteral>,
+        condition: ClauseBody,
     ) -> Vec<Law> {
         let [t, u] = moments();
-        let row = self.encoding.row(predicate.id());
+        let row = self.row(predicate);
         let fact = self.at(stage, predicate, &t, &row);
         let given = |extra: &[ClauseLiteral]| {
             Law::given([std::slice::from_ref(&fact), &condition, extra].concat())
@@ -289,7 +284,7 @@ impl StepTheory<'_> {
         let stays = self.context.structure.grows[predicate.id()] && better.is_none();
         plant_bug!(self.omitted, "facts stay", stays = better.is_none());
         let main = if stays {
-            let is_kept = self.rules.predicates[predicate.id()].is_kept;
+            let is_kept = self.declaration(predicate).is_kept;
             let has_it = if is_kept { self.at(Stored, predicate, &u, &row) } else { holds };
             given(&[is_step.clone(), is_late(&u)])
                 .derives(has_it.clone())
@@ -315,7 +310,7 @@ impl StepTheory<'_> {
     /// Says that each fact of either run holds in some step of the other.
     pub(super) fn inclusion_laws(&self, predicate: Described) -> Vec<Law> {
         let [t, u] = moments();
-        let row = self.encoding.row(predicate.id());
+        let row = self.row(predicate);
         let fact = |moment: &SmtTerm| self.at(Holds, predicate, moment, &row);
         let law =
             Law::given([fact(&t)]).case([fact(&u), self.step(&u, &row[0]), !same_run(&t, &u)]);

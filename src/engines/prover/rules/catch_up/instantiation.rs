@@ -11,9 +11,7 @@ use super::steps::{Stage, StepTheory, timed};
 use crate::axioms::{SymbolicRun, contains_operator};
 use crate::encoding::simplified;
 use crate::rule::{Query, QueryExtent};
-use crate::translate::rules::{
-    ClauseAtom, ClauseLiteral, NormalClause, PredicateId, PredicateStructure,
-};
+use crate::translate::{ClauseAtom, ClauseLiteral, NormalClause, PredicateId, PredicateStructure};
 use dedalus::graph::reachable;
 use itertools::Itertools as _;
 use smt::terms::{Axiom, SmtTerm, TermHead, Trigger};
@@ -62,7 +60,7 @@ pub(super) fn queries(
         literals.filter_map(ClauseLiteral::predicate).chain(rules.predicates_in_assumptions());
     let cone = match extent {
         QueryExtent::Cone => structure.cone(read),
-        QueryExtent::All => PredicateId::range(rules.predicates.len()).collect(),
+        QueryExtent::All => rules.predicate_ids().collect(),
     };
     let definitions =
         Vec::from_iter(run.axioms(&cone).into_iter().flat_map(|axiom| theory.guided(&run, axiom)));
@@ -198,9 +196,8 @@ impl StepTheory<'_> {
 
     fn original_of(&self, name: &str) -> Option<(Stage, PredicateId)> {
         self.copies.iter().find_map(|(&stage, copies)| {
-            let (&original, _) = copies
-                .iter()
-                .find(|&(_, &copy)| self.encoding.rules.predicates[copy].name == name)?;
+            let (&original, _) =
+                copies.iter().find(|&(_, &copy)| self.encoding.rules[copy].name == name)?;
             Some((stage, original))
         })
     }
@@ -239,8 +236,7 @@ impl StepTheory<'_> {
         let [t] = moments();
         let rules = &self.encoding.rules;
         let any_fact = |copy| {
-            self.encoding
-                .has(Some(&copy), &timed(&t, &rules.generic_atom(copy, "Any_").arguments[1..]))
+            self.encoding.atom(copy, &timed(&t, &rules.generic_atom(copy, "Any_").arguments[1..]))
         };
         let of_steps =
             Vec::from_iter(self.copies.range(..=Stage::Sent).flat_map(|(_, copies)| copies));
@@ -283,7 +279,7 @@ impl StepTheory<'_> {
 }
 
 fn positive_atoms(clause: &NormalClause) -> impl Iterator<Item = &ClauseAtom> {
-    clause.body.iter().filter_map(ClauseLiteral::positive_atom)
+    clause.positive_atoms()
 }
 
 /// Returns the axiom of a rule with triggers that apply it where its head is false. Any step in

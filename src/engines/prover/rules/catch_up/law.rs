@@ -7,7 +7,7 @@
 
 use crate::axioms::{integer_variable, now};
 use crate::encoding::{equal, parameters};
-use crate::translate::rules::{ClausalProgram, ClauseLiteral};
+use crate::translate::{ClausalProgram, ClauseBody, ClauseLiteral, nullary};
 use smt::terms::{AxiomSource, SmtTerm, Sort};
 
 /// The name of the function that tells the run of a moment.
@@ -37,8 +37,8 @@ pub(crate) struct Law {
     pub(super) comment: String,
     /// Variables that range over all values although the premise lacks them.
     pub(super) variables: Vec<SmtTerm>,
-    pub premise: Vec<ClauseLiteral>,
-    pub cases: Vec<Vec<ClauseLiteral>>,
+    pub premise: ClauseBody,
+    pub cases: Vec<ClauseBody>,
     /// Alternative lists of cues. Without any, the atoms of the premise are the cues. Like the
     /// remaining fields, they do not affect what the law means.
     pub(super) cues: Vec<Vec<Cue>>,
@@ -143,7 +143,7 @@ pub(crate) fn current() -> SmtTerm {
 
 /// Returns the node that takes the step S.
 pub(super) fn actor(rules: &ClausalProgram) -> SmtTerm {
-    SmtTerm::apply("actor", Vec::new(), rules.node_sort())
+    nullary("actor", rules.node_sort())
 }
 
 pub(super) fn run_of(moment: &SmtTerm) -> SmtTerm {
@@ -172,17 +172,13 @@ pub(super) fn up_to(earlier: &SmtTerm, later: &SmtTerm) -> ClauseLiteral {
 
 /// Returns the literal that a moment belongs to the second run, and lies beyond the horizon.
 pub(super) fn is_late(moment: &SmtTerm) -> ClauseLiteral {
-    let horizon = SmtTerm::apply("horizon", Vec::new(), Sort::Int);
+    let horizon = nullary("horizon", Sort::Int);
     ClauseLiteral::Test(SmtTerm::all([run_of(moment).negated(), horizon.at_most(moment.clone())]))
-}
-
-pub(super) fn equal_rows(left: &[SmtTerm], right: &[SmtTerm]) -> ClauseLiteral {
-    ClauseLiteral::Test(SmtTerm::equal_rows(left, right))
 }
 
 /// Returns the constant that stands for a variable in the violation of a claim.
 pub(super) fn constant_for(variable: &SmtTerm) -> SmtTerm {
-    SmtTerm::apply(format!("some!{variable}"), Vec::new(), variable.sort())
+    nullary(format!("some!{variable}"), variable.sort())
 }
 
 /// Replaces a moment in a literal by another.

@@ -4,13 +4,12 @@
 use super::law::{self, Law, moments, same_run, up_to};
 use super::steps::{Stage, StepTheory};
 use crate::axioms::integer_variable;
-use crate::claims::lemma::Lemma;
-use crate::claims::{ClaimId, Ledger, ProofClaim};
-use crate::cubes::{self, CubeTerms};
+use crate::claims::{ClaimId, Ledger, Lemma, ProofClaim};
+use crate::cubes::Aspect::{Earlier, Ever, Flying, Kept, Latest, Once, Plain, Sent, Sometime};
+use crate::cubes::{self, Cube, CubeTerms, RelationAspect};
 use crate::encoding::{anywhere, equal};
-use crate::translate::rules::{ArrivalKind, ClauseAtom, ClauseLiteral, PredicateId};
+use crate::translate::{ArrivalKind, ClauseAtom, ClauseLiteral, PredicateId};
 use dedalus::plant_bug;
-use dedalus::program::cube::{Aspect, Cube, RelationAspect};
 use itertools::Itertools as _;
 use smt::terms::{AxiomSource, SmtTerm};
 use std::collections::BTreeMap;
@@ -36,10 +35,10 @@ impl StepTheory<'_> {
 
         let mut laws = law::numbered("moments", AxiomSource::Runs, general);
         for predicate in self.all_described() {
-            if self.rules.predicates[predicate.id()].is_kept {
+            if self.declaration(predicate).is_kept {
                 continue;
             }
-            let row = self.encoding.row(predicate.id());
+            let row = self.row(predicate);
             let is_next =
                 [self.at(Stage::Next, predicate, &t, &row), self.moment(&u), equal(&u, &after)];
             let law = Law::given(is_next).derives(self.at(Stage::Stored, predicate, &u, &row));
@@ -119,10 +118,8 @@ impl StepTheory<'_> {
         }
         // The theory does not say which timers are set, but only such a one can arrive.
         let (aspect, predicate) = changing;
-        let copy = match self.rules.predicates[predicate].arrival {
-            Some(ArrivalKind::Timer) if aspect == Aspect::Flying => {
-                self.copy(Stage::Arrived, predicate)?
-            }
+        let copy = match self.rules[predicate].arrival {
+            Some(ArrivalKind::Timer) if aspect == Flying => self.copy(Stage::Arrived, predicate)?,
             _ => self.copy_of_table(changing)?,
         };
 
@@ -133,18 +130,18 @@ impl StepTheory<'_> {
 
     /// Returns the copy that means the same as a table of the transition system, if there is one.
     fn copy_of_table(&self, (aspect, predicate): RelationAspect) -> Option<PredicateId> {
-        let declaration = &self.rules.predicates[predicate];
+        let declaration = &self.rules[predicate];
         let is_merged = self.rules.is_stored(predicate) && !self.rules.has_state(predicate);
         let stage = match aspect {
-            Aspect::Plain if self.encoding.is_static(predicate) => return Some(predicate),
+            Plain if self.encoding.is_static(predicate) => return Some(predicate),
             _ if is_merged => return None,
-            Aspect::Kept if self.rules.has_state(predicate) => Stage::Stored,
-            Aspect::Kept => Stage::Idle,
-            Aspect::Ever if declaration.is_kept => Stage::Stored,
-            Aspect::Ever => Stage::Ever,
-            Aspect::Sent => return Some(self.stamped.get(&predicate)?.sent),
-            Aspect::Flying => return Some(self.stamped.get(&predicate)?.flying),
-            Aspect::Plain | Aspect::Earlier | Aspect::Latest | Aspect::Sometime | Aspect::Once => {
+            Kept if self.rules.has_state(predicate) => Stage::Stored,
+            Kept => Stage::Idle,
+            Ever if declaration.is_kept => Stage::Stored,
+            Ever => Stage::Ever,
+            Sent => return Some(self.stamped.get(&predicate)?.sent),
+            Flying => return Some(self.stamped.get(&predicate)?.flying),
+            Plain | Earlier | Latest | Sometime | Once => {
                 return None;
             }
         };

@@ -2,16 +2,16 @@
 //! arguments that need no query, then the claims about tables, and then those about two runs.
 
 use super::ByCatchUp;
-use crate::claims::confluence::ConfluenceClaim::{self, Ever, Late, Sequence, Ultimate};
+use crate::claims::ConfluenceClaim::{self, Ever, Late, Sequence, Ultimate};
 use crate::claims::{ClaimId, ProofClaim};
 use crate::confluence::Dataflow;
 use crate::confluence::arguments::{argue, arguments};
+use crate::cubes::{self, Aspect};
+use crate::guess;
 use crate::meter::Metered as _;
 use crate::rations::{self, QUICK, Share};
 use crate::rule::Prover;
-use crate::{cubes, guess};
 use dedalus::program::HintKind;
-use dedalus::program::cube::Aspect;
 
 impl ByCatchUp {
     /// Returns whether one pass proves all goals.
@@ -33,7 +33,7 @@ impl ByCatchUp {
             let cone =
                 context.rules.global_cone(goals.iter().flat_map(ConfluenceClaim::predicates));
             for predicate in Dataflow::of(context).varying_predicates() {
-                let declaration = &context.rules.predicates[predicate];
+                let declaration = &context.rules[predicate];
                 if self.pass.starts_upstream
                     && prover.meter.allowance_left() > work
                     && cone.contains(&predicate)

@@ -17,9 +17,9 @@ use super::law::{Law, actor, current, in_first_run, is_late, moments};
 use super::steps::Stage::{Holds, Sent, Stored};
 use super::steps::{Described, StepTheory, timed};
 use super::{CatchUpObligation, Phase};
-use crate::claims::confluence::Machine;
+use crate::claims::Machine;
 use crate::encoding::equal;
-use crate::translate::rules::{ClauseLiteral, PredicateId, PredicateKind};
+use crate::translate::{ClauseBody, ClauseLiteral, PredicateId, PredicateKind};
 use dedalus::plant_bug;
 use itertools::{Itertools as _, iproduct};
 use smt::terms::{SmtTerm, Sort};
@@ -28,6 +28,10 @@ use smt::terms::{SmtTerm, Sort};
 const EXPLORE_COST: u8 = 30;
 
 impl Machine {
+    fn first_predicate(&self) -> PredicateId {
+        *self.predicates.first().expect("internal error: a machine without predicates")
+    }
+
     fn name(&self, subject: &str) -> String {
         let predicates = self.predicates.iter().join("-");
         format!("{subject}!{predicates}!{}!{}", self.key_width, self.is_driven)
@@ -48,13 +52,13 @@ impl StepTheory<'_> {
         let state = self.state_of(machine)?;
         let names = self.context.names(machine.predicates.clone());
         let takes_input = self.takes_input(&current(), &actor(self.rules));
-        let key = &self.some_row(self.first_predicate(machine))[..machine.key_width];
+        let key = &self.some_row(machine.first_predicate())[..machine.key_width];
         let other = if machine.is_driven { partner(&current()) } else { machine.aligned_step(key) };
         let moves = self.moves(machine, &state, &current(), key);
         let rests = self.rests(machine, key);
 
         let mut obligations = Vec::new();
-        let mut require = |title: String, phase, body: Vec<ClauseLiteral>| {
+        let mut require = |title: String, phase, body: ClauseBody| {
             obligations.push(CatchUpObligation {
                 title,
                 phase,
@@ -83,11 +87,8 @@ impl StepTheory<'_> {
                 !self.carries(predicate, keeper, &row),
             ];
             let removes = adds.clone().map(|literal| !literal);
-            let changes = if self.rules.predicates[predicate.id()].is_kept {
-                vec![adds]
-            } else {
-                vec![adds, removes]
-            };
+            let changes =
+                if self.declaration(predicate).is_kept { vec![adds] } else { vec![adds, removes] };
             for change in changes {
                 let body = change.into_iter().chain([condition.clone()]).collect();
                 require(format!("every run changes {names} as one run does"), Phase::Move, body);
@@ -99,7 +100,7 @@ impl StepTheory<'_> {
     /// The obligations that only steps with an input send a message, and that partners send the
     /// same. Each node then sends the same sequence in both runs.
     pub(super) fn send_obligations(&self, message: Described) -> Vec<CatchUpObligation> {
-        let row = self.encoding.row(message.id());
+        let row = self.row(message);
         let sends = |step: &SmtTerm| self.at(Sent, message, step, &row);
         let takes_input = self.takes_input(&current(), &actor(self.rules));
         let violation = Law::fact([sends(&current()), !takes_input.clone()]).case([
@@ -108,10 +109,8 @@ impl StepTheory<'_> {
             !sends(&partner(&current())),
         ]);
 
-        let title = format!(
-            "the inputs of a node determine the {} that it sends",
-            self.context.names([message.id()])
-        );
+        let title =
+            format!("the inputs of a node determine the {} that it sends", self.name(message));
         vec![CatchUpObligation { title, phase: Phase::Effect, violation: vec![violation] }]
     }
 
@@ -120,18 +119,18 @@ impl StepTheory<'_> {
         let Some(state) = self.state_of(machine) else { return Vec::new() };
         let [t] = moments();
         let actor = actor(self.rules);
-        let key = &self.encoding.row_at(self.first_predicate(machine), &actor)[..machine.key_width];
+        let key = &self.encoding.row_at(machine.first_predicate(), &actor)[..machine.key_width];
         let (aligned, _) =
             self.helper(&machine.name("aligned"), PredicateKind::Input, &timed(&t, key));
         let rests = self.rests(machine, key);
         let chosen = machine.aligned_step(key);
         let [chosen_moves, current_moves] =
             [&chosen, &current()].map(|step| self.moves(machine, &state, step, key));
-        let is_aligned = |step: &SmtTerm| self.encoding.has(Some(&aligned), &timed(step, key));
+        let is_aligned = |step: &SmtTerm| self.encoding.atom(aligned, &timed(step, key));
 
         let is_step = self.step(&chosen, &actor);
         let leaves = vec![
-            is_step.clone(),
+            is_step,
             self.chance(&chosen),
             !in_first_run(&chosen),
             is_aligned(&chosen),
@@ -187,16 +186,12 @@ impl StepTheory<'_> {
 
     fn rests(&mut self, machine: &Machine, key: &[SmtTerm]) -> ClauseLiteral {
         let (resting, _) = self.helper(&machine.name("rests"), PredicateKind::Input, key);
-        self.encoding.has(Some(&resting), key)
+        self.encoding.atom(resting, key)
     }
 
     /// Returns the predicates of a machine, if the theory covers all of them.
     fn state_of(&self, machine: &Machine) -> Option<Vec<Described>> {
         machine.predicates.iter().map(|&predicate| self.described(predicate)).collect()
-    }
-
-    fn first_predicate(&self, machine: &Machine) -> PredicateId {
-        *machine.predicates.first().expect("internal error: a machine without predicates")
     }
 
     /// Returns the literal that a step moves the machine with this key.
@@ -209,14 +204,14 @@ impl StepTheory<'_> {
     ) -> ClauseLiteral {
         let (moving, is_new) =
             self.helper(&machine.name("moves"), PredicateKind::Derived, &timed(step, key));
-        let moves = self.encoding.has(Some(&moving), &timed(step, key));
+        let moves = self.encoding.atom(moving, &timed(step, key));
         if !is_new {
             return moves;
         }
 
         let [t] = moments();
         for &predicate in state {
-            let row = self.encoding.row(predicate.id());
+            let row = self.row(predicate);
             let before = self.at(Stored, predicate, &t, &row);
             let after = self.carries(predicate, &t, &row);
             for [has, lacks] in [[after.clone(), before.clone()], [before, after]] {

@@ -1,15 +1,12 @@
 //! Says in the program's words what catch-up has shown.
 
 use super::law::REASON_PREFIX;
-use crate::claims::Refutations;
-use crate::claims::confluence::ConfluenceClaim::{self, *};
-use crate::claims::confluence::TableClaim;
+use crate::claims::ConfluenceClaim::{self, *};
+use crate::claims::{Refutations, TableClaim};
 use crate::confluence::Dataflow;
 use crate::context::Context;
-use crate::translate::names::user_relation;
-use crate::translate::rules::{ClauseLiteral, PredicateId};
+use crate::translate::{ClauseLiteral, PredicateId, PredicateSet, user_relation};
 use itertools::Itertools as _;
-use std::collections::BTreeSet;
 
 /// A reason names this many of the laws on which it rests.
 const MAX_LAWS: usize = 2;
@@ -57,7 +54,7 @@ pub(super) fn received_sources(flow: &Dataflow<'_>, predicate: PredicateId) -> V
     named_and_received(flow, &sources - &[predicate].into())
 }
 
-fn named_and_received(flow: &Dataflow<'_>, predicates: BTreeSet<PredicateId>) -> Vec<PredicateId> {
+fn named_and_received(flow: &Dataflow<'_>, predicates: PredicateSet) -> Vec<PredicateId> {
     let is_named = |&predicate: &PredicateId| {
         user_relation(flow.context.program, &flow.context.rules, predicate).is_some()
     };
@@ -70,13 +67,13 @@ fn named_and_received(flow: &Dataflow<'_>, predicates: BTreeSet<PredicateId>) ->
 
 /// Returns the stored or arriving predicates that the rules of a predicate negate or aggregate,
 /// directly or in a view.
-fn read_nonmonotonically(flow: &Dataflow<'_>, predicate: PredicateId) -> BTreeSet<PredicateId> {
+fn read_nonmonotonically(flow: &Dataflow<'_>, predicate: PredicateId) -> PredicateSet {
     let mut roots = Vec::new();
     for reader in flow.views_behind([predicate]) {
         let literals = flow.context.rules.clauses_of(reader).flat_map(|clause| &clause.body);
         let negated = literals.filter(|literal| literal.positive_atom().is_none());
         roots.extend(negated.filter_map(ClauseLiteral::predicate));
-        roots.extend(flow.context.rules.predicates[reader].members());
+        roots.extend(flow.context.rules[reader].members());
     }
     flow.sources(roots)
 }

@@ -6,7 +6,7 @@
 use super::reasons::reason;
 use super::two_runs::from_two_runs;
 use super::{ByCatchUp, queries};
-use crate::claims::confluence::ConfluenceClaim::{self, Best, Ever, Sequence, Unique};
+use crate::claims::ConfluenceClaim::{self, Best, Ever, Sequence, Unique};
 use crate::claims::{
     ClaimEvidence, ClaimId, LastQuery, Ledger, ProofClaim, Refutations, used_claims,
 };

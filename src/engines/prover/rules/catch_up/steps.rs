@@ -22,9 +22,9 @@ use crate::claims::ProofClaim;
 use crate::context::Context;
 use crate::encoding::{CopyClause, EncodedFacts, StepEncoding, anywhere, truth};
 use crate::system::can_describe;
-use crate::translate::rules::{
-    ArrivalKind, ClausalProgram, ClauseAtom, ClauseLiteral, NormalClause, PredicateId,
-    PredicateKind, Statement, TimeDomain,
+use crate::translate::{
+    ClausalProgram, ClauseAtom, ClauseLiteral, NormalClause, Predicate, PredicateId, PredicateKind,
+    PredicateSet, Statement,
 };
 use dedalus::plant_bug;
 use dedalus::program::RuleKind;
@@ -86,11 +86,11 @@ pub(crate) struct StepTheory<'t> {
     pub(super) rules: &'t ClausalProgram,
     pub encoding: StepEncoding,
     /// The local predicates that it describes.
-    pub local: BTreeSet<PredicateId>,
+    pub local: PredicateSet,
     /// Those that have no facts in any run.
-    dead: BTreeSet<PredicateId>,
+    dead: PredicateSet,
     /// The helpers that leave out columns of what holds in a step.
-    pub(super) projections: BTreeSet<PredicateId>,
+    pub(super) projections: PredicateSet,
     pub copies: BTreeMap<Stage, EncodedFacts>,
     /// The further copies of messages.
     pub stamped: BTreeMap<PredicateId, StampedMessage>,
@@ -115,13 +115,12 @@ pub(crate) struct StepTheory<'t> {
 
 impl<'t> StepTheory<'t> {
     /// Describes the local predicates in `cone`, which must include all that they depend on.
-    pub(crate) fn new(context: &'t Context<'t>, cone: &BTreeSet<PredicateId>) -> Self {
+    pub(crate) fn new(context: &'t Context<'t>, cone: &PredicateSet) -> Self {
         let rules = &context.rules;
         let offers = context.optional_inputs();
-        let mut local = cone | &context.rules.global_cone(offers.clone());
+        let mut local = cone | &rules.global_cone(offers.clone());
         local.retain(|&predicate| {
-            rules.predicates[predicate].time == TimeDomain::Local
-                && can_describe(rules, &context.structure, predicate)
+            rules[predicate].is_local() && can_describe(rules, &context.structure, predicate)
         });
 
         let mut encoding = StepEncoding::new(rules.clone());
@@ -191,6 +190,20 @@ impl<'t> StepTheory<'t> {
         self.local.iter().filter_map(|&predicate| self.described(predicate)).collect()
     }
 
+    pub(super) fn declaration(&self, predicate: Described) -> &'t Predicate {
+        &self.rules[predicate.id()]
+    }
+
+    /// Returns a variable for each column.
+    pub(super) fn row(&self, predicate: Described) -> Vec<SmtTerm> {
+        self.encoding.row(predicate.id())
+    }
+
+    /// Returns the name by which users know a predicate.
+    pub(super) fn name(&self, predicate: Described) -> String {
+        self.context.names([predicate.id()])
+    }
+
     pub(crate) fn copy(&self, stage: Stage, predicate: PredicateId) -> Option<PredicateId> {
         self.copies.get(&stage)?.get(&predicate).copied()
     }
@@ -204,7 +217,7 @@ impl<'t> StepTheory<'t> {
         moment: &SmtTerm,
         row: &[SmtTerm],
     ) -> ClauseLiteral {
-        self.encoding.has(self.copy(stage, predicate.id()).as_ref(), &timed(moment, row))
+        self.encoding.has(self.copy(stage, predicate.id()), &timed(moment, row))
     }
 
     /// Returns the literal that a message which the step `sent_at` has sent arrives in `step`.
@@ -216,7 +229,7 @@ impl<'t> StepTheory<'t> {
         sent_at: &SmtTerm,
     ) -> ClauseLiteral {
         let row = [row, std::slice::from_ref(sent_at)].concat();
-        self.encoding.has(Some(&message.delivered), &timed(step, &row))
+        self.encoding.atom(message.delivered, &timed(step, &row))
     }
 
     /// Returns the literal that the node of a step has a fact for its next step.
@@ -226,11 +239,7 @@ impl<'t> StepTheory<'t> {
         step: &SmtTerm,
         row: &[SmtTerm],
     ) -> ClauseLiteral {
-        let stage = if self.rules.predicates[predicate.id()].is_kept {
-            Stage::Carried
-        } else {
-            Stage::Next
-        };
+        let stage = if self.declaration(predicate).is_kept { Stage::Carried } else { Stage::Next };
         self.at(stage, predicate, step, row)
     }
 
@@ -239,27 +248,27 @@ impl<'t> StepTheory<'t> {
     }
 
     pub(super) fn step(&self, step: &SmtTerm, node: &SmtTerm) -> ClauseLiteral {
-        self.encoding.has(Some(&self.steps), &[step.clone(), node.clone()])
+        self.encoding.atom(self.steps, &[step.clone(), node.clone()])
     }
 
     pub(super) fn number(&self, step: &SmtTerm, number: &SmtTerm) -> ClauseLiteral {
-        self.encoding.has(Some(&self.numbers), &[step.clone(), number.clone()])
+        self.encoding.atom(self.numbers, &[step.clone(), number.clone()])
     }
 
     pub(crate) fn moment(&self, moment: &SmtTerm) -> ClauseLiteral {
-        self.encoding.has(Some(&self.moments), std::slice::from_ref(moment))
+        self.encoding.atom(self.moments, std::slice::from_ref(moment))
     }
 
     pub(super) fn chance(&self, step: &SmtTerm) -> ClauseLiteral {
-        self.encoding.has(Some(&self.chances), std::slice::from_ref(step))
+        self.encoding.atom(self.chances, std::slice::from_ref(step))
     }
 
     pub(super) fn is_explored(&self, step: &SmtTerm) -> ClauseLiteral {
-        self.encoding.has(Some(&self.explored), std::slice::from_ref(step))
+        self.encoding.atom(self.explored, std::slice::from_ref(step))
     }
 
     pub(super) fn takes_input(&self, step: &SmtTerm, node: &SmtTerm) -> ClauseLiteral {
-        self.encoding.has(Some(&self.inputs), &[step.clone(), node.clone()])
+        self.encoding.atom(self.inputs, &[step.clone(), node.clone()])
     }
 
     /// Returns variables for the columns of a predicate that differ from those of
@@ -286,7 +295,7 @@ impl<'t> StepTheory<'t> {
 
     /// Names laws after their subject and a predicate, so that no other predicate changes a name.
     pub(super) fn about(&self, subject: &str, predicate: PredicateId, laws: Vec<Law>) -> Vec<Law> {
-        let prefix = format!("{subject}.{}", self.rules.predicates[predicate].name);
+        let prefix = format!("{subject}.{}", self.rules[predicate].name);
         law::numbered(&prefix, AxiomSource::Runs, laws)
     }
 
@@ -300,7 +309,7 @@ impl<'t> StepTheory<'t> {
         if let Some(number) = clause.step {
             body.push(self.number(&t, &SmtTerm::integer(number.try_into().unwrap_or(i64::MAX))));
         }
-        if clause.kind == RuleKind::Async {
+        if clause.is_async() {
             body.push(self.encoding.is_node(&head[0]));
         }
         (head, body)
@@ -316,12 +325,12 @@ impl<'t> StepTheory<'t> {
     fn declare_copies(&mut self, predicate: PredicateId) {
         use PredicateKind::{Derived, Input};
         use Stage::*;
-        let declaration = &self.rules.predicates[predicate];
+        let declaration = &self.rules[predicate];
         let has_clauses = |kind| !self.clauses(predicate, kind).is_empty();
         let is_derived = declaration.kind == Derived;
         let is_scheduled = self.rules.clauses_of(predicate).any(|clause| clause.step > Some(1));
         plant_bug!(self.omitted, "numbered idle step", is_scheduled = false);
-        let is_stamped = declaration.arrival == Some(ArrivalKind::Message) && !declaration.is_part;
+        let is_stamped = declaration.is_message() && !declaration.is_part;
         let is_gained = declaration.arrival.is_some() || has_clauses(RuleKind::Deductive);
 
         let [t, sent_at] = moments();
@@ -370,9 +379,9 @@ impl<'t> StepTheory<'t> {
     }
 
     /// Adds a clause for a copy, if it exists and is one that clauses define.
-    fn define(&mut self, stage: Stage, predicate: PredicateId, clause: CopyClause) {
-        if let Some(copy) = self.copy(stage, predicate)
-            && self.encoding.rules.predicates[copy].kind == PredicateKind::Derived
+    fn define(&mut self, stage: Stage, predicate: Described, clause: CopyClause) {
+        if let Some(copy) = self.copy(stage, predicate.id())
+            && self.encoding.rules[copy].is_derived()
         {
             self.define_copy(copy, clause);
         }
@@ -411,7 +420,7 @@ impl<'t> StepTheory<'t> {
                 let whole = timed(&atom.arguments[0], &self.encoding.row(atom.predicate)[1..]);
                 let name = format!(
                     "{}!{}",
-                    self.encoding.rules.predicates[atom.predicate].name,
+                    self.encoding.rules[atom.predicate].name,
                     columns.iter().join("-")
                 );
                 let (projection, is_new) =
@@ -419,7 +428,7 @@ impl<'t> StepTheory<'t> {
                 if is_new {
                     let source = vec![
                         self.step(&whole[0], &whole[1]),
-                        self.encoding.has(Some(&atom.predicate), &whole),
+                        self.encoding.atom(atom.predicate, &whole),
                     ];
                     self.encoding.add_clause(projection, (select(&whole), source));
                     self.projections.insert(projection);
@@ -433,7 +442,7 @@ impl<'t> StepTheory<'t> {
     /// Defines what holds in a real step, and in an idle one.
     fn define_facts(&mut self, predicate: Described) {
         use Stage::*;
-        let declaration = &self.rules.predicates[predicate.id()];
+        let declaration = self.declaration(predicate);
         if let PredicateKind::Aggregate(function, members) = declaration.kind {
             for copies in [&self.copies[&Holds], &self.copies[&Idle]] {
                 self.encoding.rules.predicates[copies[&predicate.id()]].kind =
@@ -442,10 +451,10 @@ impl<'t> StepTheory<'t> {
         }
 
         let [t, sent_at] = moments();
-        let row = self.encoding.row(predicate.id());
+        let row = self.row(predicate);
         if let Some(&message) = self.stamped.get(&predicate.id()) {
             let body = vec![self.delivery(message, &t, &row, &sent_at)];
-            self.define(Arrived, predicate.id(), (row.clone(), body));
+            self.define(Arrived, predicate, (row.clone(), body));
         }
 
         let fact = |stage| self.at(stage, predicate, &t, &row);
@@ -457,16 +466,16 @@ impl<'t> StepTheory<'t> {
             (Idle, vec![self.moment(&t), fact(Stored)]),
         ];
         for (stage, body) in sources {
-            self.define(stage, predicate.id(), (row.clone(), body));
+            self.define(stage, predicate, (row.clone(), body));
         }
 
         let node = anywhere(self.rules);
         for clause in self.clauses(predicate.id(), RuleKind::Deductive) {
-            self.define(gained, predicate.id(), self.firing(clause, &node));
+            self.define(gained, predicate, self.firing(clause, &node));
 
             let (head, mut body) = self.encoding.instantiate(clause, &node, &self.copies[&Idle]);
             body.insert(0, self.moment(&t));
-            self.define(Idle, predicate.id(), (head, body));
+            self.define(Idle, predicate, (head, body));
         }
     }
 
@@ -475,15 +484,15 @@ impl<'t> StepTheory<'t> {
         use Stage::*;
         for (kind, stage) in [(RuleKind::Inductive, Next), (RuleKind::Async, Sent)] {
             for clause in self.clauses(predicate.id(), kind) {
-                self.define(stage, predicate.id(), self.firing(clause, &anywhere(self.rules)));
+                self.define(stage, predicate, self.firing(clause, &anywhere(self.rules)));
             }
         }
 
         let [t] = moments();
-        let row = self.encoding.row(predicate.id());
+        let row = self.row(predicate);
         for source in [Holds, Next] {
             let body = vec![self.at(source, predicate, &t, &row)];
-            self.define(Carried, predicate.id(), (row.clone(), body));
+            self.define(Carried, predicate, (row.clone(), body));
         }
     }
 
@@ -491,21 +500,21 @@ impl<'t> StepTheory<'t> {
     fn define_past(&mut self, predicate: Described) {
         use Stage::*;
         let [t, u, v] = moments();
-        let row = self.encoding.row(predicate.id());
+        let row = self.row(predicate);
         let fact = |stage, moment| self.at(stage, predicate, moment, &row);
         let is_sent = fact(Sent, &u);
         for body in [
             vec![self.moment(&t), fact(Stored, &t)],
             vec![self.moment(&t), fact(Holds, &u), before(&u, &t)],
         ] {
-            self.define(Ever, predicate.id(), (row.clone(), body));
+            self.define(Ever, predicate, (row.clone(), body));
         }
 
         let Some(&message) = self.stamped.get(&predicate.id()) else { return };
         let StampedMessage { sent, landed, flying, .. } = message;
         let sender = anywhere(self.rules);
         let stamped = [&row[..], &[sender.clone(), u.clone()]].concat();
-        let has = |copy| self.encoding.has(Some(&copy), &timed(&t, &stamped));
+        let has = |copy| self.encoding.atom(copy, &timed(&t, &stamped));
         let definitions = [
             (sent, vec![is_sent, self.step(&u, &sender), before(&u, &t)]),
             (landed, vec![has(sent), self.delivery(message, &v, &row, &u), before(&v, &t)]),
@@ -524,7 +533,7 @@ impl<'t> StepTheory<'t> {
             let is_timed = match statement {
                 Statement::Key(input, _) => {
                     plant_bug!(self.omitted, "keys of steps", continue);
-                    self.rules.predicates[*input].time != TimeDomain::Static
+                    !self.rules[*input].is_static()
                 }
                 Statement::Once(_) | Statement::Serial { .. } | Statement::AllSerial => true,
                 _ => false,

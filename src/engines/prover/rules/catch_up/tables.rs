@@ -13,14 +13,13 @@
 //! message is *sent twice*. This claim needs no induction of its own, only the proved ones.
 
 use super::law::Cue::{False, Mentioned, Needed, True};
-use super::law::{Law, before, current, equal_rows, moments, run_of, up_to};
+use super::law::{Law, before, current, moments, run_of, up_to};
 use super::steps::Stage::{self, Holds, Next, Sent, Stored};
 use super::steps::{Described, StepTheory, copy_name, timed};
 use super::{CatchUpObligation, Phase};
-use crate::claims::confluence::{Direction, TableClaim};
-use crate::claims::{ClaimId, Ledger};
-use crate::encoding::{equal, truth};
-use crate::translate::rules::{ClauseLiteral, PredicateId, predicate_of};
+use crate::claims::{ClaimId, Direction, Ledger, TableClaim};
+use crate::encoding::{equal, equal_rows, truth};
+use crate::translate::{ClauseLiteral, PredicateId, predicate_of};
 use dedalus::plant_bug;
 use dedalus::program::Promise;
 use itertools::Itertools as _;
@@ -152,7 +151,7 @@ impl StepTheory<'_> {
         width: usize,
     ) -> CatchUpObligation {
         let [t] = moments();
-        let row = self.encoding.row(predicate.id());
+        let row = self.row(predicate);
         let other = self.other_row(predicate.id(), &Vec::from_iter(0..width));
         let premise = [
             self.at(Holds, predicate, &current(), &row),
@@ -160,8 +159,7 @@ impl StepTheory<'_> {
             up_to(&t, &current()),
             !equal_rows(&row, &other),
         ];
-        let title =
-            format!("{} is determined by its first columns", self.context.names([predicate.id()]));
+        let title = format!("{} is determined by its first columns", self.name(predicate));
         CatchUpObligation { title, phase: Phase::Holding, violation: vec![Law::fact(premise)] }
     }
 
@@ -190,26 +188,25 @@ impl StepTheory<'_> {
 
     fn uniqueness_law(&self, stage: Stage, predicate: Described, width: usize) -> Law {
         let [t] = moments();
-        let row = self.encoding.row(predicate.id());
+        let row = self.row(predicate);
         let fact = self.at(stage, predicate, &t, &row);
-        let name = &self.rules.predicates[predicate.id()].name;
+        let name = &self.declaration(predicate).name;
         determined(name, fact, &truth(true), &run_of(&t), &row, &Vec::from_iter(0..width))
     }
 
     /// The earlier step can be at any node, since equal messages from two senders are two copies.
     pub(super) fn single_send_obligation(&self, message: Described) -> CatchUpObligation {
         let sent_twice = self.single_send_law(message).now().premise;
-        let title = format!("no fact of {} is sent twice", self.context.names([message.id()]));
+        let title = format!("no fact of {} is sent twice", self.name(message));
         let mut violation = vec![Law::fact(sent_twice)];
 
         // These laws hold anyway. Their cues make the solver ask why the sender has forgotten the
         // earlier step, which `once` remembers.
         let [t, u] = moments();
-        let is_mutable =
-            |&it: &PredicateId| self.rules.has_state(it) && !self.rules.predicates[it].is_kept;
-        let mutable = self.context.rules.global_cone([message.id()]).into_iter().filter(is_mutable);
+        let is_mutable = |&it: &PredicateId| self.rules.has_state(it) && !self.rules[it].is_kept;
+        let mutable = self.rules.global_cone([message.id()]).into_iter().filter(is_mutable);
         for memory in mutable.filter_map(|memory| self.described(memory)) {
-            let row = self.encoding.row(memory.id());
+            let row = self.row(memory);
             let is_missing = False(self.at(Stored, memory, &t, &row));
             let has_sent = True(self.at(Sent, message, &u, &self.other_row(message.id(), &[])));
             violation.push(self.dropped_after_write(memory).on([is_missing, has_sent]));
@@ -219,7 +216,7 @@ impl StepTheory<'_> {
 
     pub(super) fn single_send_law(&self, message: Described) -> Law {
         let [t, u] = moments();
-        let row = self.encoding.row(message.id());
+        let row = self.row(message);
         let is_sent = |moment| self.at(Sent, message, moment, &row);
         Law::given([is_sent(&t), is_sent(&u), before(&u, &t)])
     }
@@ -247,7 +244,7 @@ impl StepTheory<'_> {
         let [t] = moments();
         let row = self.encoding.row(claim.table);
         let fact = self.at(stage, self.described(claim.table)?, &t, &row);
-        let name = copy_name(stage, &self.rules.predicates[claim.table].name);
+        let name = copy_name(stage, &self.rules[claim.table].name);
         Some(determined(&name, fact, covered, &t, &row, &claim.key))
     }
 
@@ -255,7 +252,7 @@ impl StepTheory<'_> {
     fn stored_row_laws(&self, claim: &TableClaim, covered: &ClauseLiteral) -> Vec<Law> {
         let Some(table) = self.described(claim.table) else { return Vec::new() };
         let [t, u] = moments();
-        let old = self.encoding.row(table.id());
+        let old = self.row(table);
         let new = self.other_row(table.id(), &claim.key);
         let had = |stage, moment| self.at(stage, table, moment, &old);
         let has = self.at(Stored, table, &t, &new);

@@ -1,5 +1,5 @@
-//! Shows why one run may not [catch up](crate::rules::catch_up) with another, as a table: the step of the
-//! first run, and then the steps of the same node in the second.
+//! Shows why one run may not [catch up](crate::rules::catch_up) with another, as a table: the step
+//! of the first run, and then the steps of the same node in the second.
 
 use super::law::{IN_FIRST_RUN, current};
 use super::steps::{Stage, copy_name};
@@ -8,7 +8,7 @@ use crate::counterexample::printer::ModelPrinter;
 use crate::counterexample::{
     CandidateCounterexample, PrintedSection, symbol_and_predicate, tabulate,
 };
-use crate::translate::rules::{ClausalProgram, PredicateId, PredicateKind};
+use crate::translate::{ClausalProgram, PredicateId};
 use itertools::Itertools as _;
 use smt::instantiation::{ModelFact, PartialModel};
 
@@ -45,7 +45,7 @@ pub(super) fn from_two_runs(
             };
             section.extend((Some(row[0]) == actor).then_some((predicate, row)));
         } else if let Some(("r", predicate)) = symbol_and_predicate(rules, fact)
-            && rules.predicates[predicate].kind == PredicateKind::Input
+            && rules[predicate].is_input()
             && fact.is_asked
         {
             given.push((predicate, &fact.arguments[..]));
@@ -65,7 +65,7 @@ pub(super) fn from_two_runs(
         let mut named = facts
             .into_iter()
             .unique()
-            .filter(|&(predicate, _)| rules.predicates[predicate].relation.is_some());
+            .filter(|&(predicate, _)| rules[predicate].relation.is_some());
         let shown = named.by_ref().take(MAX_FACTS);
         let mut texts =
             Vec::from_iter(shown.filter_map(|(predicate, row)| printer.show_fact(predicate, row)));

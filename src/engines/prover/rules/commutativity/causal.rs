@@ -13,9 +13,8 @@
 //!
 //! A node that is no replica gets no updates, so the argument also needs that it issues none.
 
-use super::{Attempt, Unproved};
-use crate::system::Version;
-use crate::translate::rules::{PredicateId, ProofAssumption};
+use super::{Attempt, Required};
+use crate::translate::{PredicateId, ProofAssumption};
 use dedalus::plant_bug;
 use dedalus::program::RelationId;
 use dedalus::program::cube::Aspect;
@@ -35,7 +34,7 @@ impl Attempt<'_, '_, '_> {
     }
 
     /// Requires that each update commutes with those that are concurrent with it.
-    pub(super) fn require_concurrent_swaps(&mut self) -> Result<(), Unproved> {
+    pub(super) fn require_concurrent_swaps(&mut self) -> Required {
         self.induction.aspects = &[Aspect::Kept, Aspect::Flying, Aspect::Ever];
         let updates = &self.plan.updates;
         for (&update, lacks_role) in iproduct!(
@@ -62,12 +61,7 @@ impl Attempt<'_, '_, '_> {
         Ok(())
     }
 
-    fn require_swap_with(
-        &mut self,
-        new: PredicateId,
-        old: PredicateId,
-        rival: Rival,
-    ) -> Result<(), Unproved> {
+    fn require_swap_with(&mut self, new: PredicateId, old: PredicateId, rival: Rival) -> Required {
         let mut query = self.real_step_query();
         let state = self.add_reordered_state(&mut query);
         let earlier = self.add_any_update(&mut query, old, "update 1");
@@ -86,8 +80,8 @@ impl Attempt<'_, '_, '_> {
             Rival::InFlight => {
                 plant_bug!(self.omitted, "in flight", return Ok(()));
                 let stamp = self.system.stamped_row(old, "Y").split_off(earlier.row.len());
-                let flying = self.system.copy_of((Aspect::Flying, old), Version::Before);
-                encoding.has(flying.as_ref(), &[earlier.row.clone(), stamp].concat())
+
+                self.system.had((Aspect::Flying, old), &[earlier.row.clone(), stamp].concat())
             }
         };
         let are_concurrent = [issues(new, &later.row), is_rival];

@@ -19,12 +19,12 @@
 use super::lemma::Pairs;
 use super::operations::Broadcasts;
 use super::plans::Dissemination;
-use super::{Attempt, LocalEcho, Unproved};
-use crate::translate::rules::{ArrivalKind, ClauseLiteral, PredicateId, ProofAssumption};
+use super::{Attempt, LocalEcho, Required, Unproved};
+use crate::encoding::equal_rows;
+use crate::translate::{PredicateId, ProofAssumption};
 use dedalus::plant_bug;
 use dedalus::program::{Feature, RelationId};
 use itertools::Itertools as _;
-use smt::terms::SmtTerm;
 
 /// What the rest of a proof can show about the updates of the nodes or runs that it compares.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -97,7 +97,7 @@ impl Attempt<'_, '_, '_> {
         Ok(fifo_reason)
     }
 
-    fn require_commuting_under_fifo(&mut self, echo: LocalEcho) -> Result<(), Unproved> {
+    fn require_commuting_under_fifo(&mut self, echo: LocalEcho) -> Required {
         // If this fails too, the user should still see the counterexample to *swap*.
         if !self.probe(|attempt| attempt.require_once(echo)) {
             return Err(Unproved);
@@ -117,8 +117,8 @@ impl Attempt<'_, '_, '_> {
     /// duplicated.
     fn are_updates_countable(&self) -> bool {
         let are_plain_messages = self.plan.updates.iter().all(|&update| {
-            let update = &self.rules.predicates[update];
-            update.arrival == Some(ArrivalKind::Message) && !update.is_part
+            let update = &self.rules[update];
+            update.is_message() && !update.is_part
         });
         let are_brief = self.plan.updates.is_subset(&self.plan.brief);
         let has_duplicates = self.program.has(Feature::Duplications);
@@ -135,7 +135,7 @@ impl Attempt<'_, '_, '_> {
         shared.is_ok_and(|connection| connection.is_some())
     }
 
-    fn require_sends_to_self(&mut self, expected: SendsToSelf) -> Result<(), Unproved> {
+    fn require_sends_to_self(&mut self, expected: SendsToSelf) -> Required {
         for &predicate in &self.plan.updates {
             let to_self = self.sends(predicate, &self.system.actor);
             let exception = match expected {
@@ -153,7 +153,7 @@ impl Attempt<'_, '_, '_> {
     /// Requires that a step which receives an update does not apply an equal one too, either by
     /// receiving it or as the local *echo* of sending it. For operations, each repetition must also
     /// reach all replicas.
-    fn require_once(&mut self, echo: LocalEcho) -> Result<(), Unproved> {
+    fn require_once(&mut self, echo: LocalEcho) -> Required {
         let system = self.system;
         for &predicate in &self.plan.updates {
             let row = system.encoding.row_at(predicate, &system.actor);
@@ -162,7 +162,7 @@ impl Attempt<'_, '_, '_> {
                 |letter| [&row[..], &system.stamped_row(predicate, letter)[row.len()..]].concat();
             let first = with_stamp("X");
             let second = with_stamp("Y");
-            let stamps_differ = !ClauseLiteral::Test(SmtTerm::equal_rows(&first, &second));
+            let stamps_differ = !equal_rows(&first, &second);
             let is_received_again = vec![system.is_delivered(predicate, &second), stamps_differ];
 
             let name = self.names([predicate]);

@@ -22,15 +22,12 @@
 //! logs I, then b logs `I - 1` by induction, and has I waiting until it logs that too.
 
 use super::{Attempt, Unproved};
-use crate::claims::lemma::{Lemma, Spreading};
-use crate::claims::{ClaimId, ProofClaim};
+use crate::claims::{ClaimId, Lemma, ProofClaim, Spreading};
 use crate::rations;
 use crate::rule::Prover;
 use crate::rules::run_axioms::ByRunAxioms;
-use crate::translate::rules::{ArrivalKind, Predicate, PredicateId};
-use crate::translate::views::unfold_views;
+use crate::translate::{ArrivalKind, Predicate, PredicateId, PredicateSet, unfold_views};
 use dedalus::plant_bug;
-use dedalus::program::RuleKind;
 use std::collections::BTreeSet;
 
 impl Attempt<'_, '_, '_> {
@@ -66,13 +63,13 @@ impl Attempt<'_, '_, '_> {
     }
 
     /// Tries to prove [`Spreading`] for some predicates together.
-    fn try_spreading(&mut self, predicates: &BTreeSet<PredicateId>) {
+    fn try_spreading(&mut self, predicates: &PredicateSet) {
         let claims = self.spreading_claims(predicates);
         let effort = self.induction.prover.meter.effort(rations::SPREADING);
         self.induction.prover.apply(&mut ByRunAxioms { effort }, &claims);
     }
 
-    fn spreading_claims(&mut self, predicates: &BTreeSet<PredicateId>) -> Vec<ClaimId> {
+    fn spreading_claims(&mut self, predicates: &PredicateSet) -> Vec<ClaimId> {
         let Prover { context, ledger, .. } = self.induction.prover;
         let claims = predicates.iter().map(|&predicate| {
             let spreading = Spreading { predicate, among: self.plan.role };
@@ -84,9 +81,11 @@ impl Attempt<'_, '_, '_> {
     /// Returns the located predicates that the goal reads, with each uniform view replaced by what
     /// it reads in turn. A *uniform view* is computed afresh in each step, in the same way at all
     /// nodes.
-    fn stored_behind_goal(&self) -> BTreeSet<PredicateId> {
+    fn stored_behind_goal(&self) -> PredicateSet {
         let structure = &self.system.encoding.structure;
-        let non_views = PredicateId::range(self.rules.predicates.len())
+        let non_views = self
+            .rules
+            .predicate_ids()
             .filter(|&predicate| !self.rules.is_uniform_view(predicate))
             .collect();
         let views = structure.cone_avoiding(self.plan.observed.clone(), &non_views);
@@ -95,8 +94,8 @@ impl Attempt<'_, '_, '_> {
 
     /// Whether one of the predicates is a lattice, and a timer fires forever. The axioms about runs
     /// are slow to fail on such gossip, so we leave it to [`crate::rules::quiescence`].
-    fn gossips_lattice(&self, stored: &BTreeSet<PredicateId>) -> bool {
-        let has_lattice = stored.iter().any(|&predicate| self.rules.predicates[predicate].is_part);
+    fn gossips_lattice(&self, stored: &PredicateSet) -> bool {
+        let has_lattice = stored.iter().any(|&predicate| self.rules[predicate].is_part);
         let is_timer = |predicate: &Predicate| predicate.arrival == Some(ArrivalKind::Timer);
         let mut timers = self.rules.predicates_where(is_timer);
         has_lattice && timers.any(|timer| !self.plan.brief.contains(&timer))
@@ -104,14 +103,13 @@ impl Attempt<'_, '_, '_> {
 
     /// Whether the facts of a predicate stay, and an arrival can only add to them.
     fn only_grows(&self, predicate: PredicateId) -> bool {
-        self.rules.predicates[predicate].is_kept
-            && self.system.encoding.structure.is_monotonic[predicate]
+        self.rules[predicate].is_kept && self.system.encoding.structure.is_monotonic[predicate]
     }
 
     /// Whether facts of a predicate arrive or are deduced, and are then carried for a while.
     fn is_buffer(&self, predicate: PredicateId) -> bool {
         let mut clauses = self.rules.clauses_of(predicate);
         self.system.encoding.structure.is_carried[predicate]
-            && clauses.any(|clause| clause.kind != RuleKind::Inductive && clause.step.is_none())
+            && clauses.any(|clause| !clause.is_inductive() && clause.step.is_none())
     }
 }

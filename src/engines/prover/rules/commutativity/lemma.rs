@@ -34,14 +34,12 @@
 //! run need not take. They apply nothing and so satisfy *view*, unless they can start an operation,
 //! which is the case that *snapshot* covers. ∎
 
-use super::{Attempt, LocalEcho, Side, Stage, Unproved};
+use super::{Attempt, LocalEcho, Required, Side, Stage};
 use crate::encoding::{EncodedFacts, insert_copy};
 use crate::induction::{AfterUpdate, Obligation, ShownFacts};
 use crate::rations;
 use crate::system::Version;
-use crate::translate::rules::{ClauseLiteral, PredicateId};
-use smt::terms::AxiomSource;
-use std::collections::BTreeSet;
+use crate::translate::{ClauseLiteral, PredicateId, PredicateSet};
 
 /// The pairs of updates that must commute.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -53,7 +51,7 @@ pub(super) enum Pairs {
 
 impl Attempt<'_, '_, '_> {
     /// Requires that a run has finitely many different updates.
-    pub(super) fn require_finite(&mut self) -> Result<(), Unproved> {
+    pub(super) fn require_finite(&mut self) -> Required {
         let title = "a run has finitely many different updates; for that, each rule that counts \
                      needs a limited `may` input, or a bound such as `N < 9` or `log(N, _)`";
         let holds = self.rules.are_finite(&self.plan.updates, &self.plan.brief);
@@ -61,7 +59,7 @@ impl Attempt<'_, '_, '_> {
     }
 
     /// Requires F(s, ∅) ≈ s in the first state, after a real step, and after a single update.
-    pub(super) fn require_idle(&mut self) -> Result<(), Unproved> {
+    pub(super) fn require_idle(&mut self) -> Required {
         // Spend little on guesses, because a longer lag is a more likely remedy than an invariant.
         // A failure ends the plan, and the next plan sets this limit anew.
         let work_for_guesses = self.induction.work_for_guesses;
@@ -81,11 +79,7 @@ impl Attempt<'_, '_, '_> {
         Ok(())
     }
 
-    fn require_idle_in(
-        &mut self,
-        mut query: Obligation,
-        state: EncodedFacts,
-    ) -> Result<(), Unproved> {
+    fn require_idle_in(&mut self, mut query: Obligation, state: EncodedFacts) -> Required {
         let later = self.apply(&mut query, &state, &EncodedFacts::new());
         let sides = [
             Side { label: "an idle step removes", state },
@@ -95,7 +89,7 @@ impl Attempt<'_, '_, '_> {
     }
 
     /// Requires that a real step leaves a slice ≈ F(s, B), where B is what it applies.
-    pub(super) fn require_echo(&mut self, echo: LocalEcho) -> Result<(), Unproved> {
+    pub(super) fn require_echo(&mut self, echo: LocalEcho) -> Required {
         let (mut query, applied) = self.applying_step_query(echo);
         let expected = self.apply(&mut query, &self.system.kept(Version::Before), &applied);
         query.shown.push(ShownFacts::new("it sends", self.system.step.sent.clone()));
@@ -135,7 +129,7 @@ impl Attempt<'_, '_, '_> {
     }
 
     /// Requires F(F(s, a), b) ≈ F(F(s, b), a).
-    pub(super) fn require_swap(&mut self, pairs: Pairs) -> Result<(), Unproved> {
+    pub(super) fn require_swap(&mut self, pairs: Pairs) -> Required {
         for &first in &self.plan.updates {
             for &second in self.plan.updates.range(first..) {
                 self.require_swap_of(first, second, pairs)?;
@@ -149,7 +143,7 @@ impl Attempt<'_, '_, '_> {
         first: PredicateId,
         second: PredicateId,
         pairs: Pairs,
-    ) -> Result<(), Unproved> {
+    ) -> Required {
         let (mut query, state) = self.reordered_query();
         let a = self.add_update_of_run(&mut query, first, "update 1");
         let b = self.add_update_of_run(&mut query, second, "update 2");
@@ -173,7 +167,7 @@ impl Attempt<'_, '_, '_> {
         mut query: Obligation,
         state: &EncodedFacts,
         [a, b]: [&EncodedFacts; 2],
-    ) -> Result<(), Unproved> {
+    ) -> Required {
         let after_a = self.apply(&mut query, state, a);
         let after_a_b = self.apply(&mut query, &after_a, b);
         let after_b = self.apply(&mut query, state, b);
@@ -186,7 +180,7 @@ impl Attempt<'_, '_, '_> {
     }
 
     /// Requires F(F(s, a), a) ≈ F(s, a).
-    pub(super) fn require_again(&mut self) -> Result<(), Unproved> {
+    pub(super) fn require_again(&mut self) -> Required {
         for &predicate in &self.plan.updates {
             let (mut query, state) = self.reordered_query();
             let update = self.add_update_of_run(&mut query, predicate, "update");
@@ -204,7 +198,7 @@ impl Attempt<'_, '_, '_> {
     }
 
     /// Requires the obligations that remain after *finite*, *idle*, *echo*, *swap* and *again*.
-    pub(super) fn finish_lemma(&mut self, echo: LocalEcho) -> Result<(), Unproved> {
+    pub(super) fn finish_lemma(&mut self, echo: LocalEcho) -> Required {
         self.progress.stage = Stage::PassedCommuting;
         for &predicate in &self.plan.updates {
             self.require_peel(predicate, echo)?;
@@ -220,7 +214,7 @@ impl Attempt<'_, '_, '_> {
     }
 
     /// Requires F(s, B ∪ {a}) ≈ F(F(s, a), B) for the updates a of the predicate `peeled`.
-    fn require_peel(&mut self, peeled: PredicateId, echo: LocalEcho) -> Result<(), Unproved> {
+    fn require_peel(&mut self, peeled: PredicateId, echo: LocalEcho) -> Required {
         let (mut query, applied) = self.applying_step_query(echo);
         query.shown.clear();
         let state = self.add_reordered_state(&mut query);
@@ -235,7 +229,7 @@ impl Attempt<'_, '_, '_> {
             let is_applied = encoding.has(Some(copy), &row);
             let is_a = encoding.has(a.batch.get(&predicate), &row);
             let subset = encoding.subset(predicate, &row, vec![is_applied, !is_a.clone()]);
-            let is_in_subset = encoding.has(subset.as_ref(), &row);
+            let is_in_subset = encoding.has(subset, &row);
             let with_a = encoding.union(predicate, &row, [vec![is_in_subset], vec![is_a]]);
             insert_copy(&mut others, predicate, subset);
             insert_copy(&mut whole_batch, predicate, with_a);
@@ -260,7 +254,7 @@ impl Attempt<'_, '_, '_> {
     }
 
     /// Requires F(s, a) ≈ F(N(s), a).
-    fn require_lag(&mut self) -> Result<(), Unproved> {
+    fn require_lag(&mut self) -> Required {
         for &predicate in &self.plan.updates {
             let (mut query, state) = self.reordered_query();
             let update = self.add_update_of_run(&mut query, predicate, "update");
@@ -279,7 +273,7 @@ impl Attempt<'_, '_, '_> {
     }
 
     /// Requires that a late step whose result is ≈ s has exactly the result F(s, ∅).
-    fn require_rest(&mut self) -> Result<(), Unproved> {
+    fn require_rest(&mut self) -> Required {
         let mut query = self.late_step_query();
         let before = self.system.kept(Version::Before);
         let after = self.slice_of(&self.system.step.carried);
@@ -296,10 +290,7 @@ impl Attempt<'_, '_, '_> {
 
     /// Requires that a late step which leaves the slice unchanged has the same facts of some
     /// predicates as the idle step of F.
-    pub(super) fn require_view(
-        &mut self,
-        predicates: &BTreeSet<PredicateId>,
-    ) -> Result<(), Unproved> {
+    fn require_view(&mut self, predicates: &PredicateSet) -> Required {
         let mut query = self.late_step_query();
         let before = self.slice_of(&self.system.kept(Version::Before));
         let idle = query.encoding.idle_step(&self.at_actor, &before, &self.plan.cone);
@@ -309,16 +300,16 @@ impl Attempt<'_, '_, '_> {
 
     /// Requires that a late step from N(s) in which nothing arrives has the same facts as the idle
     /// step of F.
-    fn require_snapshot(&mut self) -> Result<(), Unproved> {
+    fn require_snapshot(&mut self) -> Required {
         let mut query = self.late_step_query();
         let before = self.slice_of(&self.system.kept(Version::Before));
         let idle = query.encoding.idle_step(&self.at_actor, &before, &self.plan.cone);
         self.assume_equal(&mut query, &self.at_actor, &before, &idle.carried);
 
         for (&predicate, copy) in &self.system.batch {
-            if self.rules.predicates[predicate].arrival.is_some() {
+            if self.rules[predicate].arrival.is_some() {
                 let arrives = query.encoding.has(Some(copy), &query.encoding.row(predicate));
-                query.encoding.forbid(AxiomSource::Goal, vec![arrives]);
+                query.encoding.deny(vec![arrives]);
             }
         }
         self.require_idle_facts("snapshot", query, idle.facts, &self.plan.basis)
@@ -330,8 +321,8 @@ impl Attempt<'_, '_, '_> {
         name: &str,
         query: Obligation,
         idle_facts: EncodedFacts,
-        predicates: &BTreeSet<PredicateId>,
-    ) -> Result<(), Unproved> {
+        predicates: &PredicateSet,
+    ) -> Required {
         let names = self.names(predicates.clone());
         let title = format!("in the end, {names} depends on the stored state alone");
         let sides = [

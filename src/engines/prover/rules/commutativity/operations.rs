@@ -22,11 +22,11 @@
 //! received it too, so both count as having applied it.
 
 use super::counted::Repetitions;
-use super::{Attempt, LocalEcho, Unproved};
+use super::{Attempt, LocalEcho, Required, Unproved};
 use crate::encoding::{StepEncoding, equal, truth};
 use crate::induction::ShownFacts;
 use crate::system::Version;
-use crate::translate::rules::{ClauseLiteral, PredicateId};
+use crate::translate::{ClauseLiteral, PredicateId};
 use dedalus::plant_bug;
 use dedalus::program::cube::Aspect;
 use smt::terms::SmtTerm;
@@ -76,7 +76,7 @@ impl Attempt<'_, '_, '_> {
     }
 
     /// Requires that no node sends an update to some replica but not to the peer.
-    pub(super) fn require_spread(&mut self, broadcasts: Broadcasts) -> Result<(), Unproved> {
+    pub(super) fn require_spread(&mut self, broadcasts: Broadcasts) -> Required {
         let name = match broadcasts {
             Broadcasts::FirstTime => "spread",
             Broadcasts::EveryTime => "spread each",
@@ -120,10 +120,10 @@ impl Attempt<'_, '_, '_> {
         let mut was_sent_to_replica = vec![encoding.has(sent.get(&predicate), &stamped)];
         was_sent_to_replica.extend(self.is_replica(&row[0]));
         let old_payloads = encoding.select(predicate, payload, was_sent_to_replica);
-        encoding.has(old_payloads.as_ref(), payload)
+        encoding.has(old_payloads, payload)
     }
 
-    fn require_alike_at_first(&mut self) -> Result<(), Unproved> {
+    fn require_alike_at_first(&mut self) -> Required {
         let query = self.lemma_query().about_first_state();
         let first = self.system.kept(Version::Start);
         let title = "all replicas start in the same state";
@@ -131,7 +131,7 @@ impl Attempt<'_, '_, '_> {
     }
 
     /// Requires that F(s, a) is the same at the actor and at the peer.
-    fn require_alike_in_update(&mut self, predicate: PredicateId) -> Result<(), Unproved> {
+    fn require_alike_in_update(&mut self, predicate: PredicateId) -> Required {
         let actor = &self.system.actor;
         let (mut query, state) = self.reordered_query();
         let update = self.add_update_of_run(&mut query, predicate, "update");
@@ -150,7 +150,7 @@ impl Attempt<'_, '_, '_> {
 
     /// Requires that the idle step from N(s) has the same facts at the actor and at the peer. N(s)
     /// is the state s after the idle steps that store pending results.
-    fn require_alike_in_view(&mut self) -> Result<(), Unproved> {
+    fn require_alike_in_view(&mut self) -> Required {
         let actor = &self.system.actor;
         let (mut query, state) = self.reordered_query();
         let mut view_at = |node: &SmtTerm| {

@@ -3,16 +3,17 @@
 //!
 //! A certificate names its plan by its index in this list, so the order is part of that format.
 
-use crate::claims::confluence::ConfluenceClaim;
-use crate::claims::{ClaimId, ProofClaim};
+use crate::claims::{ClaimId, ConfluenceClaim, ProofClaim};
 use crate::context::covers_fair_runs;
 use crate::induction::Induction;
 use crate::rules::catch_up::can_compare_runs;
 use crate::system::SymbolicSystem;
-use crate::translate::rules::{ArrivalKind, ClausalProgram, PredicateId, PredicateKind};
-use crate::translate::views::{Views, basis, empty_without_other_arrivals, propagate_emptiness};
+use crate::translate::{
+    ClausalProgram, PredicateId, PredicateSet, Views, basis, empty_without_other_arrivals,
+    propagate_emptiness,
+};
 use dedalus::plant_bug;
-use dedalus::program::{Feature, PropertyKind, RuleKind};
+use dedalus::program::{Feature, PropertyKind};
 use std::collections::BTreeSet;
 
 /// A result may be stored this many steps after its update.
@@ -56,19 +57,19 @@ pub(super) struct UpdatePlan {
     /// The static predicate of the replicas, or `None` if all nodes are replicas.
     pub role: Option<PredicateId>,
     /// The local predicates that the claim reads.
-    pub observed: BTreeSet<PredicateId>,
+    pub observed: PredicateSet,
     /// The [basis](basis) of `observed`.
-    pub basis: BTreeSet<PredicateId>,
-    pub updates: BTreeSet<PredicateId>,
+    pub basis: PredicateSet,
+    pub updates: PredicateSet,
     /// The predicates that are evaluated by F, the step in which only updates arrive.
-    pub cone: BTreeSet<PredicateId>,
+    pub cone: PredicateSet,
     /// The carried predicates in `cone`, apart from the private ones.
-    pub slice: BTreeSet<PredicateId>,
+    pub slice: PredicateSet,
     /// The carried predicates that only local operations change, such as a counter for fresh names.
     /// Replicas differ in these, so F reads their initial facts instead.
-    pub private: BTreeSet<PredicateId>,
+    pub private: PredicateSet,
     /// The predicates that have facts in finitely many steps only.
-    pub brief: BTreeSet<PredicateId>,
+    pub brief: PredicateSet,
     /// The number of idle steps that it may take until the result of an update is stored.
     pub lag: usize,
     /// Whether F leaves out a [filter](is_filter) for duplicates.
@@ -124,12 +125,12 @@ struct Planner<'s> {
     goal: PredicateId,
     goal_needs_fact: bool,
     role: Option<PredicateId>,
-    observed: BTreeSet<PredicateId>,
-    brief: BTreeSet<PredicateId>,
+    observed: PredicateSet,
+    brief: PredicateSet,
     /// The messages, timers, inputs and events that a node reads to compute `observed`.
-    arrivals: BTreeSet<PredicateId>,
+    arrivals: PredicateSet,
     /// The [filters](is_filter) that it reads to do so.
-    filters: BTreeSet<PredicateId>,
+    filters: PredicateSet,
 }
 
 impl<'s> Planner<'s> {
@@ -197,12 +198,12 @@ impl<'s> Planner<'s> {
     fn plan(
         &self,
         dissemination: Dissemination,
-        updates: &BTreeSet<PredicateId>,
-        empty: &BTreeSet<PredicateId>,
+        updates: &PredicateSet,
+        empty: &PredicateSet,
     ) -> UpdatePlan {
         let cone = self.rules.local_cone(self.observed.clone(), empty);
         let is_private = |&predicate: &PredicateId| {
-            let writers = |empty: &BTreeSet<PredicateId>| {
+            let writers = |empty: &PredicateSet| {
                 arrivals_among(self.system, &self.rules.local_cone([predicate], empty))
             };
             writers(empty).is_empty() && !writers(&BTreeSet::new()).is_empty()
@@ -243,25 +244,19 @@ impl<'s> Planner<'s> {
 }
 
 /// Returns the messages, timers, inputs and events among some predicates.
-fn arrivals_among(
-    system: &SymbolicSystem,
-    predicates: &BTreeSet<PredicateId>,
-) -> BTreeSet<PredicateId> {
+fn arrivals_among(system: &SymbolicSystem, predicates: &PredicateSet) -> PredicateSet {
     let arrives = |&predicate: &PredicateId| {
-        let predicate = &system.encoding.program.predicates[predicate];
-        predicate.arrival.is_some() || predicate.kind == PredicateKind::Input
+        let predicate = &system.encoding.program[predicate];
+        predicate.arrival.is_some() || predicate.is_input()
     };
     predicates.intersection(&system.local).copied().filter(arrives).collect()
 }
 
 /// Returns the sets of messages among `arrivals` that may be the updates of replicas, the most
 /// likely first.
-fn likely_operations(
-    rules: &ClausalProgram,
-    arrivals: &BTreeSet<PredicateId>,
-) -> Vec<BTreeSet<PredicateId>> {
+fn likely_operations(rules: &ClausalProgram, arrivals: &PredicateSet) -> Vec<PredicateSet> {
     let mut messages = arrivals.clone();
-    messages.retain(|&arrival| rules.predicates[arrival].arrival == Some(ArrivalKind::Message));
+    messages.retain(|&arrival| rules[arrival].is_message());
 
     // A request that makes a node send updates is probably a local operation, and not an update
     // itself.
@@ -275,11 +270,7 @@ fn likely_operations(
 }
 
 /// Whether some rule sends another one of the `messages` only in response to `request`.
-fn triggers_another(
-    rules: &ClausalProgram,
-    request: PredicateId,
-    messages: &BTreeSet<PredicateId>,
-) -> bool {
+fn triggers_another(rules: &ClausalProgram, request: PredicateId, messages: &PredicateSet) -> bool {
     let mut transient = BTreeSet::new();
     if !rules.has_state(request) {
         transient.insert(request);
@@ -288,13 +279,13 @@ fn triggers_another(
 
     let responses = messages.iter().filter(|&&message| message != request);
     let mut clauses = responses.flat_map(|&response| rules.clauses_of(response));
-    clauses.any(|clause| clause.kind == RuleKind::Async && clause.needs_any(&empty_without_request))
+    clauses.any(|clause| clause.is_async() && clause.needs_any(&empty_without_request))
 }
 
 /// Whether a predicate is a growing set that no rule reads positively, like `seen` in
 /// `fresh(Id) :- op(Id), notin seen(Id);`.
 fn is_filter(rules: &ClausalProgram, predicate: PredicateId) -> bool {
-    rules.predicates[predicate].is_kept
-        && !rules.predicates[predicate].is_part
+    rules[predicate].is_kept
+        && !rules[predicate].is_part
         && !rules.clauses.iter().any(|clause| clause.needs_any(&[predicate].into()))
 }

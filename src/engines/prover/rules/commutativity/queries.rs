@@ -15,9 +15,9 @@ use super::{Attempt, LocalEcho};
 use crate::encoding::{EncodedFacts, equal, insert_copy, truth};
 use crate::induction::{AfterUpdate, Obligation, ShownFacts};
 use crate::system::{SymbolicSystem, Version};
-use crate::translate::rules::{ClauseAtom, ClauseLiteral, PredicateId};
+use crate::translate::{ClauseAtom, ClauseBody, ClauseLiteral, PredicateId};
 use dedalus::program::cube::Aspect;
-use smt::terms::{AxiomSource, SmtTerm};
+use smt::terms::SmtTerm;
 
 /// An update for the actor, whose columns the solver chooses.
 pub(super) struct SingleUpdate {
@@ -92,7 +92,7 @@ impl Attempt<'_, '_, '_> {
         row.extend(encoding.fresh_constants(&encoding.row(predicate)[1..]));
         let copy =
             encoding.select(predicate, &row, vec![ClauseLiteral::Positive(self.at_actor.clone())]);
-        encoding.given.push(encoding.has(copy.as_ref(), &row));
+        encoding.given.push(encoding.has(copy, &row));
 
         let mut batch = EncodedFacts::new();
         insert_copy(&mut batch, predicate, copy);
@@ -186,11 +186,11 @@ impl Attempt<'_, '_, '_> {
     }
 
     /// Returns the literals that a value is a replica.
-    pub(super) fn is_replica(&self, node: &SmtTerm) -> Vec<ClauseLiteral> {
+    pub(super) fn is_replica(&self, node: &SmtTerm) -> ClauseBody {
         let encoding = &self.system.encoding;
         let mut literals = vec![encoding.is_node(node)];
         if let Some(role) = self.plan.role {
-            literals.push(encoding.has(Some(&role), std::slice::from_ref(node)));
+            literals.push(encoding.atom(role, std::slice::from_ref(node)));
         }
         literals
     }
@@ -203,7 +203,7 @@ impl Attempt<'_, '_, '_> {
     }
 
     /// Returns the literals that the real step applies an update because it sends it.
-    pub(super) fn is_echoed(&self, predicate: PredicateId, echo: LocalEcho) -> Vec<ClauseLiteral> {
+    pub(super) fn is_echoed(&self, predicate: PredicateId, echo: LocalEcho) -> ClauseBody {
         match echo {
             LocalEcho::None => vec![truth(false)],
             LocalEcho::UnlessSentToSelf => {
@@ -214,7 +214,7 @@ impl Attempt<'_, '_, '_> {
     }
 
     /// Assumes that the actor and the peer are different replicas.
-    pub(super) fn assume_two_replicas(&self, query: &mut Obligation) {
+    fn assume_two_replicas(&self, query: &mut Obligation) {
         let given = &mut query.encoding.given;
         given.extend(self.is_replica(&self.system.actor));
         given.extend(self.is_replica(&self.peer));
@@ -233,7 +233,7 @@ impl Attempt<'_, '_, '_> {
         let only_left = encoding.difference(guard, left, right, &self.plan.slice);
         let only_right = encoding.difference(guard, right, left, &self.plan.slice);
         let differ = encoding.has_any_fact(&[&only_left, &only_right]);
-        encoding.forbid(AxiomSource::Goal, vec![differ]);
+        encoding.deny(vec![differ]);
     }
 
     /// Assumes left ≈ right at the actor.
@@ -257,7 +257,7 @@ impl Attempt<'_, '_, '_> {
 
     /// Assumes that the *brief* predicates, which have facts in finitely many steps only, are empty
     /// everywhere, and that all events have happened.
-    pub(super) fn assume_late(&self, query: &mut Obligation) {
+    fn assume_late(&self, query: &mut Obligation) {
         self.system.assume_ended(&mut query.encoding, &self.plan.brief);
     }
 }

@@ -25,15 +25,14 @@
 //! these commute, so b always ends up with `best(5)`.
 
 use super::counted::Repetitions;
-use super::{Attempt, LocalEcho, Unproved};
-use crate::claims::confluence::ConfluenceClaim::{self, Ever, SameSends, SentOnce};
+use super::{Attempt, LocalEcho, Required, Unproved};
+use crate::claims::ConfluenceClaim::{self, Ever, SameSends, SentOnce};
 use crate::confluence::Dataflow;
 use crate::guess::single_send_claims;
 use crate::rations::QUICK;
 use crate::rules::catch_up::ByCatchUp;
-use crate::translate::rules::{ArrivalKind, ClauseLiteral, PredicateId};
+use crate::translate::{ArrivalKind, ClauseLiteral, PredicateId};
 use dedalus::plant_bug;
-use dedalus::program::RuleKind;
 
 impl Attempt<'_, '_, '_> {
     /// Requires all obligations of this argument, and returns it in words.
@@ -68,24 +67,21 @@ impl Attempt<'_, '_, '_> {
     /// Whether an update is an event of the instance, or a message whose rules read only facts that
     /// hold in the same steps of every run.
     fn is_predetermined(&self, update: PredicateId) -> bool {
-        if matches!(
-            self.rules.predicates[update].arrival,
-            Some(ArrivalKind::Timer | ArrivalKind::Offer)
-        ) {
+        if matches!(self.rules[update].arrival, Some(ArrivalKind::Timer | ArrivalKind::Offer)) {
             return false;
         }
-        let sending = self.rules.clauses_of(update).filter(|clause| clause.kind == RuleKind::Async);
+        let sending = self.rules.clauses_of(update).filter(|clause| clause.is_async());
         let mut atoms = sending.flat_map(|clause| &clause.body).filter_map(ClauseLiteral::atom);
         atoms.all(|atom| self.system.encoding.structure.is_deterministic[atom.predicate])
     }
 
     /// Requires that a node gets the same facts of some updates in all fair runs.
-    fn require_agree(&mut self, updates: &[PredicateId]) -> Result<(), Unproved> {
+    fn require_agree(&mut self, updates: &[PredicateId]) -> Required {
         // `Ever` is about the facts that hold, so it says which ones arrive only if nothing else
         // derives them.
-        let only_arrive = updates.iter().all(|&update| {
-            self.rules.clauses_of(update).all(|clause| clause.kind == RuleKind::Async)
-        });
+        let only_arrive = updates
+            .iter()
+            .all(|&update| self.rules.clauses_of(update).all(|clause| clause.is_async()));
         // Should `Ever` stay open below, it may still be proved later.
         self.progress.is_retry_worthwhile = only_arrive;
         plant_bug!(self.omitted, "only arrives", only_arrive = true);

@@ -7,25 +7,20 @@
 //! adds no values to another.
 
 use super::Quiescence;
-use crate::cubes;
-use crate::translate::rules::{
-    AggregateKind, ArrivalKind, ClauseLiteral, NormalClause, Predicate, PredicateId, PredicateKind,
-    STAMP, TimeDomain,
+use crate::cubes::{self, Cube, Operand};
+use crate::translate::{
+    AggregateKind, ClassIndex, ClauseLiteral, NormalClause, Predicate, PredicateId, PredicateKind,
+    PredicateSet, STAMP,
 };
-use crate::translate::sorts::ClassIndex;
 use dedalus::graph::reachable;
 use dedalus::plant_bug;
-use dedalus::program::RuleKind;
-use dedalus::program::cube::{Cube, Operand};
 use smt::terms::{SmtOperator, SmtTerm, TermHead};
-use std::collections::BTreeSet;
 
 impl Quiescence<'_, '_, '_> {
     /// Whether a variable of a cube has finitely many values in its matches in all states of a run.
     pub(super) fn has_finitely_many_values(&self, cube: &Cube, variable: usize) -> bool {
         let binds_it = |predicate: PredicateId, row: &[Operand]| {
-            row[..self.rules.predicates[predicate].sorts.len()]
-                .contains(&Operand::Variable(variable))
+            row[..self.rules[predicate].sorts.len()].contains(&Operand::Variable(variable))
         };
         if cube.present.iter().any(|((_, predicate), row)| {
             binds_it(*predicate, row) && self.reads_no_counter(*predicate)
@@ -57,18 +52,18 @@ impl Quiescence<'_, '_, '_> {
     fn live_clauses(&self, predicate: PredicateId) -> impl Iterator<Item = &NormalClause> {
         let has_settled = self.late.settled.contains(&predicate);
         self.rules.clauses_of(predicate).filter(move |clause| {
-            self.late.can_fire(clause) && !(has_settled && clause.kind == RuleKind::Inductive)
+            self.late.can_fire(clause) && !(has_settled && clause.is_inductive())
         })
     }
 
     /// Returns the predicates that change, and from which values can flow into `roots` in late
     /// steps.
-    fn sources(&self, roots: impl IntoIterator<Item = PredicateId>) -> BTreeSet<PredicateId> {
+    fn sources(&self, roots: impl IntoIterator<Item = PredicateId>) -> PredicateSet {
         let changes = |&predicate: &PredicateId| {
             !self.system.encoding.is_static(predicate) && !self.late.ended.contains(&predicate)
         };
         reachable(roots.into_iter().filter(changes), |predicate| {
-            let declaration = &self.rules.predicates[predicate];
+            let declaration = &self.rules[predicate];
             let literals = self.live_clauses(predicate).flat_map(|clause| &clause.body);
             let read = literals.filter_map(ClauseLiteral::positive_atom).map(|atom| atom.predicate);
             read.chain(declaration.members()).chain(declaration.enabled).filter(changes)
@@ -85,8 +80,8 @@ impl Quiescence<'_, '_, '_> {
                 .any(|counter| Some(self.program.rules[counter.rule].span) == clause.span)
         };
         self.sources([predicate]).into_iter().all(|source| {
-            let declaration = &self.rules.predicates[source];
-            declaration.time == TimeDomain::Local
+            let declaration = &self.rules[source];
+            declaration.is_local()
                 && !is_untranslated(declaration)
                 && !self.live_clauses(source).any(counts)
         })
@@ -95,7 +90,7 @@ impl Quiescence<'_, '_, '_> {
     /// Returns the classes of the columns in which a predicate can get a value that is not just
     /// assembled from those that it reads.
     fn computed_classes(&self, predicate: PredicateId) -> Vec<ClassIndex> {
-        let declaration = &self.rules.predicates[predicate];
+        let declaration = &self.rules[predicate];
         let classes = &declaration.classes;
         if let PredicateKind::Aggregate(
             AggregateKind::Count | AggregateKind::Sum | AggregateKind::Join(_),
@@ -129,8 +124,8 @@ impl Quiescence<'_, '_, '_> {
     }
 }
 
-fn is_untranslated(predicate: &Predicate) -> bool {
-    let lacks_guard = predicate.arrival == Some(ArrivalKind::Offer) && predicate.enabled.is_none();
+pub(super) fn is_untranslated(predicate: &Predicate) -> bool {
+    let lacks_guard = predicate.is_offer() && predicate.enabled.is_none();
     lacks_guard || predicate.kind == PredicateKind::Arbitrary
 }
 

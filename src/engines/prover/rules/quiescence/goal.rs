@@ -7,21 +7,20 @@
 use super::late::differences;
 use super::{Order, Quiescence};
 use crate::counterexample::CandidateCounterexample;
-use crate::cubes::CubeTerms;
+use crate::cubes::{Aspect, CubeTerms};
 use crate::encoding::{EncodedFacts, StepEncoding, anywhere, equal, insert_copy};
 use crate::induction::lemmas::HintStatus;
 use crate::induction::{Obligation, ShownFacts};
 use crate::rations;
 use crate::system::Version;
-use crate::translate::rules::{
-    AggregateKind, ClauseLiteral, NormalClause, PredicateId, PredicateKind, predicate_of,
+use crate::translate::{
+    AggregateKind, ClauseBody, NormalClause, PredicateId, PredicateKind, PredicateSet, Views,
+    basis, predicate_of, unfold_views,
 };
-use crate::translate::views::{Views, basis, unfold_views};
 use dedalus::plant_bug;
-use dedalus::program::cube::Aspect;
-use dedalus::program::{Hint, HintKind, PropertyKind, RelationId, RuleKind, StatedOutcome};
+use dedalus::program::{Hint, HintKind, PropertyKind, RelationId, StatedOutcome};
 use itertools::Itertools as _;
-use smt::terms::{AxiomSource, SmtTerm};
+use smt::terms::SmtTerm;
 use std::collections::BTreeSet;
 
 const AT_REST: &str = "at rest, when no step that is sure to come changes anything";
@@ -63,11 +62,11 @@ impl Quiescence<'_, '_, '_> {
         });
 
         let has_fact = query.encoding.holds_in(&facts, goal, &query.encoding.row(goal));
-        let is_translated = self.rules.predicates[goal].kind == PredicateKind::Derived;
+        let is_translated = self.rules[goal].is_derived();
         let holds = match self.program.stated_outcome(RelationId(goal.0)) {
             Some(outcome) if is_translated => self.require_outcome(query, &facts, outcome),
             _ if kind == PropertyKind::Finally => {
-                query.encoding.forbid(AxiomSource::Goal, vec![has_fact]);
+                query.encoding.deny(vec![has_fact]);
                 self.require_in_full(query)
             }
             _ => self.require_in_full(query.given([has_fact])),
@@ -83,10 +82,7 @@ impl Quiescence<'_, '_, '_> {
     /// the goal counts elsewhere.
     fn depends_on_count(&self) -> bool {
         self.cone.iter().any(|&predicate| {
-            matches!(
-                self.rules.predicates[predicate].kind,
-                PredicateKind::Aggregate(AggregateKind::Count, _)
-            )
+            matches!(self.rules[predicate].kind, PredicateKind::Aggregate(AggregateKind::Count, _))
         })
     }
 
@@ -110,14 +106,14 @@ impl Quiescence<'_, '_, '_> {
         for clause in extra {
             let (case, body) = self.difference(&query, facts, outcome, (clause, false));
             if self.with_share(rations::FIRST_TRY, |proof| proof.induction.probe(case)) {
-                query.encoding.forbid(AxiomSource::Goal, body);
+                query.encoding.deny(body);
             } else {
                 cases.push((clause, false));
             }
         }
         cases.into_iter().all(|rule| {
             let (case, body) = self.difference(&query, facts, outcome, rule);
-            query.encoding.forbid(AxiomSource::Goal, body);
+            query.encoding.deny(body);
             self.require_in_full(case)
         })
     }
@@ -129,7 +125,7 @@ impl Quiescence<'_, '_, '_> {
         facts: &EncodedFacts,
         outcome: &StatedOutcome,
         (clause, is_missing): (&NormalClause, bool),
-    ) -> (Obligation, Vec<ClauseLiteral>) {
+    ) -> (Obligation, ClauseBody) {
         let output = predicate_of(outcome.output);
         let (label, claim) =
             if is_missing { ("Missing", "lacks no") } else { ("Not expected", "has no extra") };
@@ -139,13 +135,13 @@ impl Quiescence<'_, '_, '_> {
         // A difference has its kind after its location, which an output that all nodes share lacks.
         let (mut row, body) = case.encoding.instantiate(clause, &self.system.actor, facts);
         row.remove(1);
-        if !self.rules.predicates[output].is_located {
+        if !self.rules[output].is_located {
             row.remove(0);
         }
         let wrong = case.encoding.select(output, &row, body.clone());
         let shown = EncodedFacts::from_iter(wrong.map(|copy| (output, copy)));
         case.conclusion = Some(ShownFacts::new(label, shown));
-        let is_wrong = case.encoding.has(wrong.as_ref(), &case.encoding.row(output));
+        let is_wrong = case.encoding.has(wrong, &case.encoding.row(output));
         (case.given([is_wrong]), body)
     }
 
@@ -190,7 +186,7 @@ impl Quiescence<'_, '_, '_> {
                 return None;
             }
             self.record_final_lemma(index, HintStatus::Conditional);
-            query.encoding.forbid(AxiomSource::Goal, body);
+            query.encoding.deny(body);
         }
         self.at_rest = Some(query);
         self.at_rest.clone()
@@ -243,7 +239,7 @@ impl Quiescence<'_, '_, '_> {
                 input,
                 &query.encoding.row(input),
             ) {
-                query.encoding.forbid(AxiomSource::Goal, body);
+                query.encoding.deny(body);
             }
         }
 
@@ -272,7 +268,7 @@ impl Quiescence<'_, '_, '_> {
 
     /// Returns the relations that have only the facts of `may` rules with a limit. Runs that
     /// confluence compares have the same such facts.
-    fn compared_inputs(&self) -> BTreeSet<PredicateId> {
+    fn compared_inputs(&self) -> PredicateSet {
         let inputs = &self.program.environment.inputs;
         let offers = BTreeSet::from_iter(
             self.program
@@ -284,21 +280,16 @@ impl Quiescence<'_, '_, '_> {
             plant_bug!(self.omitted, "only inputs", return true);
             let mut clauses = self.rules.clauses_of(input);
             clauses.all(|clause| {
-                clause.kind == RuleKind::Deductive
-                    && clause.body.len() == 1
-                    && clause.needs_any(&offers)
+                clause.is_deductive() && clause.body.len() == 1 && clause.needs_any(&offers)
             })
         };
 
         let relations = inputs.iter().map(|rule| predicate_of(rule.relation));
-        relations
-            .filter(|input| self.rules.predicates[*input].kind == PredicateKind::Derived)
-            .filter(is_compared)
-            .collect()
+        relations.filter(|input| self.rules[*input].is_derived()).filter(is_compared).collect()
     }
 
     /// Requires that each late step has the same facts of some predicates as the idle step.
-    fn require_steady(&mut self, predicates: &BTreeSet<PredicateId>) -> Option<()> {
+    fn require_steady(&mut self, predicates: &PredicateSet) -> Option<()> {
         plant_bug!(self.omitted, "steady", return Some(()));
         self.allow_guesses(rations::STEADY_GUESSES);
         for predicate in self.basis(predicates, Views::All) {
@@ -325,7 +316,7 @@ impl Quiescence<'_, '_, '_> {
         Some(())
     }
 
-    fn basis(&self, wanted: &BTreeSet<PredicateId>, views: Views) -> BTreeSet<PredicateId> {
+    fn basis(&self, wanted: &PredicateSet, views: Views) -> PredicateSet {
         basis(self.rules, &self.system.encoding.structure, wanted, &BTreeSet::new(), views)
     }
 
@@ -335,7 +326,7 @@ impl Quiescence<'_, '_, '_> {
     fn assume_views_agree(
         &mut self,
         query: &mut Obligation,
-        observed: &BTreeSet<PredicateId>,
+        observed: &PredicateSet,
         role: Option<PredicateId>,
     ) -> Option<CandidateCounterexample> {
         let views = observed - &self.basis(observed, Views::Uniform);
@@ -344,15 +335,14 @@ impl Quiescence<'_, '_, '_> {
         let mut candidates = Vec::from_iter(self.basis(&views, Views::Uniform));
         candidates.extend(self.cone.iter().filter(|&&predicate| {
             matches!(
-                self.rules.predicates[predicate].kind,
+                self.rules[predicate].kind,
                 PredicateKind::Aggregate(AggregateKind::Join(_), _)
             )
         }));
 
         // They are the better bet if replicas keep sending their whole state.
         let still_arrives = |&predicate: &PredicateId| {
-            self.rules.predicates[predicate].is_message_or_timer()
-                && self.late.may_arrive(predicate)
+            self.rules[predicate].is_message_or_timer() && self.late.may_arrive(predicate)
         };
         if self.cone.iter().any(still_arrives) {
             candidates.reverse();
@@ -374,14 +364,14 @@ impl Quiescence<'_, '_, '_> {
 
         for &view in views.iter().filter(|&&view| self.follow_from(&[view].into(), &agreed)) {
             let disagree = self.disagreement(&query.encoding, &self.system.idle.facts, view, role);
-            query.encoding.forbid(AxiomSource::Goal, disagree);
+            query.encoding.deny(disagree);
         }
         let counterexample = self.induction.counterexample.take();
         if self.follow_from(&views, &agreed) { None } else { counterexample }
     }
 
     /// Whether replicas that have the same facts of `agreed` also have the same facts of `views`.
-    fn follow_from(&self, views: &BTreeSet<PredicateId>, agreed: &BTreeSet<PredicateId>) -> bool {
+    fn follow_from(&self, views: &PredicateSet, agreed: &PredicateSet) -> bool {
         let structure = &self.system.encoding.structure;
         let mut leaves = structure.cone(views.clone());
         leaves.retain(|&predicate| {
@@ -398,7 +388,7 @@ impl Quiescence<'_, '_, '_> {
         facts: &EncodedFacts,
         predicate: PredicateId,
         role: Option<PredicateId>,
-    ) -> Vec<ClauseLiteral> {
+    ) -> ClauseBody {
         let here = encoding.row(predicate);
         let there = encoding.row_at(predicate, &anywhere(self.rules));
         let mut body = vec![

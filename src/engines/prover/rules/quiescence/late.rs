@@ -7,19 +7,16 @@
 
 use super::Quiescence;
 use super::measures::{Activity, MeasuredSet, Traffic};
-use crate::cubes::CubeTerms;
+use crate::cubes::{Aspect, Cube, CubeTerms};
 use crate::encoding::{EncodedFacts, PredicateCopy, StepEncoding, anywhere, equal, truth};
 use crate::induction::{Induction, Obligation};
-use crate::system::Version;
-use crate::translate::precedes;
-use crate::translate::rules::{
-    ClauseLiteral, NormalClause, PredicateId, PredicateKind, predicate_of,
+use crate::system::Version::{self, After, Before};
+use crate::translate::{
+    ClauseBody, ClauseLiteral, NormalClause, PredicateId, PredicateKind, PredicateSet,
+    numbered_variables, precedes, predicate_of, propagate_emptiness,
 };
-use crate::translate::views::propagate_emptiness;
 use dedalus::plant_bug;
-use dedalus::program::RuleKind;
-use dedalus::program::cube::{Aspect, Cube};
-use smt::terms::{AxiomSource, SmtTerm, Sort};
+use smt::terms::{SmtTerm, Sort};
 use std::collections::BTreeSet;
 
 pub(super) struct LateSteps {
@@ -29,11 +26,11 @@ pub(super) struct LateSteps {
     pub excluded: Vec<Activity>,
     /// The predicates that have no facts in late steps, in the idle steps from late states, or in
     /// flight.
-    pub ended: BTreeSet<PredicateId>,
+    pub ended: PredicateSet,
     /// The predicates of which nothing is sent or arrives, although nodes may still have facts.
-    pub drained: BTreeSet<PredicateId>,
+    pub drained: PredicateSet,
     /// The stored predicates that no late step changes.
-    pub settled: BTreeSet<PredicateId>,
+    pub settled: PredicateSet,
 }
 
 impl LateSteps {
@@ -51,7 +48,7 @@ impl LateSteps {
         let mut query = induction.step_query("");
         system.assume_ended(&mut query.encoding, &ended);
         for (_, has_fault) in &system.message_faults {
-            query.encoding.forbid(AxiomSource::Goal, vec![has_fault.clone()]);
+            query.encoding.deny(vec![has_fault.clone()]);
         }
         LateSteps {
             query,
@@ -65,8 +62,8 @@ impl LateSteps {
     /// Whether a clause may apply in a late step.
     pub(super) fn can_fire(&self, clause: &NormalClause) -> bool {
         let head = clause.head.predicate;
-        let is_silent = self.ended.contains(&head)
-            || (clause.kind == RuleKind::Async && self.drained.contains(&head));
+        let is_silent =
+            self.ended.contains(&head) || (clause.is_async() && self.drained.contains(&head));
         clause.step.is_none() && !is_silent && !clause.needs_any(&self.ended)
     }
 
@@ -82,7 +79,7 @@ impl Quiescence<'_, '_, '_> {
     pub(super) fn triggered_predicates(&self) -> Vec<PredicateId> {
         let mut encoding = self.system.encoding.clone();
         let everywhere = encoding.guard_at(&anywhere(self.rules));
-        let idle = encoding.idle_step(&everywhere, &self.system.kept(Version::Before), &self.cone);
+        let idle = encoding.idle_step(&everywhere, &self.system.kept(Before), &self.cone);
         self.cone.iter().copied().filter(|predicate| !idle.facts.contains_key(predicate)).collect()
     }
 
@@ -93,7 +90,7 @@ impl Quiescence<'_, '_, '_> {
         query.title = format!("in the end, {}", self.describe_absence(activity));
         let premise = self.encode(&mut query.encoding, activity);
         let mut obligations = vec![query.clone().given(premise.clone())];
-        query.encoding.forbid(AxiomSource::Goal, premise);
+        query.encoding.deny(premise);
 
         if let Some(consequence) = activity.consequence() {
             let happens = self.encode(&mut query.encoding, &consequence);
@@ -102,7 +99,7 @@ impl Quiescence<'_, '_, '_> {
             obligations.push(
                 Obligation { title, ..query.clone() }.given(happens.clone()).given([is_large]),
             );
-            query.encoding.forbid(AxiomSource::Goal, happens);
+            query.encoding.deny(happens);
         }
         Some((obligations, query))
     }
@@ -201,22 +198,22 @@ impl Quiescence<'_, '_, '_> {
     pub(super) fn assume_settled(&mut self, predicate: PredicateId) {
         let encoding = &mut self.late.query.encoding;
         let row = encoding.row_at(predicate, &self.system.actor);
-        let before = self.system.kept(Version::Before);
+        let before = self.system.kept(Before);
         for body in differences(encoding, &before, &self.system.step.carried, predicate, &row) {
-            encoding.forbid(AxiomSource::Goal, body);
+            encoding.deny(body);
         }
         self.late.settled.insert(predicate);
     }
 
-    pub(super) fn unsettled(&self) -> BTreeSet<PredicateId> {
+    pub(super) fn unsettled(&self) -> PredicateSet {
         &self.stored() - &self.late.settled
     }
 
     /// Returns the stored predicates for which the only rule that can still apply keeps each fact.
-    fn plainly_unchanged(&self) -> BTreeSet<PredicateId> {
+    fn plainly_unchanged(&self) -> PredicateSet {
         let mut encoding = self.system.encoding.clone();
         let live = &self.cone - &self.late.ended;
-        let mut state = self.system.kept(Version::Before);
+        let mut state = self.system.kept(Before);
         state.retain(|predicate, _| live.contains(predicate));
         let mut batch = self.system.batch.clone();
         batch.retain(|&predicate, _| self.late.may_arrive(predicate));
@@ -234,11 +231,11 @@ impl Quiescence<'_, '_, '_> {
         let storing = self
             .rules
             .clauses_of(predicate)
-            .filter(|clause| clause.kind == RuleKind::Inductive && self.late.can_fire(clause));
+            .filter(|clause| clause.is_inductive() && self.late.can_fire(clause));
         // A real step stores all its facts of a `keep` relation, so once settled, it gains none.
         let mut constant = self.late.settled.clone();
-        constant.retain(|&settled| self.rules.predicates[settled].is_kept);
-        !self.rules.predicates[predicate].is_kept
+        constant.retain(|&settled| self.rules[settled].is_kept);
+        !self.rules[predicate].is_kept
             && self.are_steady(storing.flat_map(NormalClause::body_predicates), constant)
     }
 
@@ -247,7 +244,7 @@ impl Quiescence<'_, '_, '_> {
     pub(super) fn are_steady(
         &self,
         predicates: impl IntoIterator<Item = PredicateId>,
-        constant: BTreeSet<PredicateId>,
+        constant: PredicateSet,
     ) -> bool {
         let mut worklist = Vec::from_iter(predicates);
         let mut visited = &self.late.ended | &constant;
@@ -255,7 +252,7 @@ impl Quiescence<'_, '_, '_> {
             if self.system.encoding.is_static(predicate) || !visited.insert(predicate) {
                 continue;
             }
-            let declaration = &self.rules.predicates[predicate];
+            let declaration = &self.rules[predicate];
             let arrives = declaration.arrival.is_some() && self.late.may_arrive(predicate);
             plant_bug!(self.omitted, "undisturbed", arrives = false);
             if arrives
@@ -266,7 +263,7 @@ impl Quiescence<'_, '_, '_> {
             let deducing = self
                 .rules
                 .clauses_of(predicate)
-                .filter(|clause| clause.kind == RuleKind::Deductive && self.late.can_fire(clause));
+                .filter(|clause| clause.is_deductive() && self.late.can_fire(clause));
             worklist.extend(deducing.flat_map(NormalClause::body_predicates));
             worklist.extend(declaration.members());
         }
@@ -274,11 +271,7 @@ impl Quiescence<'_, '_, '_> {
     }
 
     /// Returns the body that an activity happens in the step.
-    pub(super) fn encode(
-        &self,
-        encoding: &mut StepEncoding,
-        activity: &Activity,
-    ) -> Vec<ClauseLiteral> {
+    pub(super) fn encode(&self, encoding: &mut StepEncoding, activity: &Activity) -> ClauseBody {
         let system = self.system;
         match activity {
             Activity::Occurs(predicate) => vec![encoding.has(
@@ -287,13 +280,13 @@ impl Quiescence<'_, '_, '_> {
             )],
             Activity::Cancels(timer) => {
                 let row = encoding.row_at(*timer, &system.actor);
-                let [was_set, is_set] = [Version::Before, Version::After].map(|version| {
-                    encoding.has(system.copy_of((Aspect::Flying, *timer), version).as_ref(), &row)
+                let [was_set, is_set] = [Before, After].map(|version| {
+                    encoding.has(system.copy_of((Aspect::Flying, *timer), version), &row)
                 });
                 let waits = vec![was_set, !system.is_delivered(*timer, &row)];
                 let starts = vec![encoding.has(system.step.sent.get(timer), &row)];
                 let wanted = encoding.union(*timer, &row, [waits, starts]);
-                vec![encoding.has(wanted.as_ref(), &row), !is_set]
+                vec![encoding.has(wanted, &row), !is_set]
             }
             Activity::Sends(traffic) => {
                 let sent = system.step.sent.get(&traffic.predicate);
@@ -303,23 +296,21 @@ impl Quiescence<'_, '_, '_> {
                 ]
             }
             Activity::Pending(traffic) => {
-                let flying = system.copy_of((Aspect::Flying, traffic.predicate), Version::Before);
                 vec![
-                    encoding.has(flying.as_ref(), &system.stamped_row(traffic.predicate, "X")),
+                    system.had(
+                        (Aspect::Flying, traffic.predicate),
+                        &system.stamped_row(traffic.predicate, "X"),
+                    ),
                     self.passes_filter(*traffic),
                 ]
             }
-            Activity::Gains(set) => {
-                self.has_further_row(encoding, set, Version::After, Version::Before)
-            }
-            Activity::Loses(set) => {
-                self.has_further_row(encoding, set, Version::Before, Version::After)
-            }
+            Activity::Gains(set) => self.has_further_row(encoding, set, After, Before),
+            Activity::Loses(set) => self.has_further_row(encoding, set, Before, After),
         }
     }
 
     /// Returns the literal that the [row](StepEncoding::row) of a message belongs to some traffic.
-    pub(super) fn passes_filter(&self, Traffic { predicate, filter }: Traffic) -> ClauseLiteral {
+    fn passes_filter(&self, Traffic { predicate, filter }: Traffic) -> ClauseLiteral {
         let Some((column, symbol)) = filter else { return truth(true) };
         let value = &self.system.encoding.row(predicate)[column];
         let constant = self
@@ -338,27 +329,22 @@ impl Quiescence<'_, '_, '_> {
         set: &MeasuredSet,
         larger: Version,
         smaller: Version,
-    ) -> Vec<ClauseLiteral> {
+    ) -> ClauseBody {
         let larger = self.define_set(encoding, set, larger);
         let smaller = self.define_set(encoding, set, smaller);
         let row = self.row_of(set, "X");
         let (key, value) = row.split_at(set.key_width);
         if value.is_empty() {
-            return vec![
-                encoding.has(larger.as_ref(), &row),
-                !encoding.has(smaller.as_ref(), &row),
-            ];
+            return vec![encoding.has(larger, &row), !encoding.has(smaller, &row)];
         }
 
         let other = &self.row_of(set, "Y")[set.key_width..];
         let falls_short =
             if set.is_descending { precedes(value, other) } else { precedes(other, value) };
-        let covers = vec![
-            encoding.has(smaller.as_ref(), &[key, other].concat()),
-            !ClauseLiteral::Test(falls_short),
-        ];
+        let covers =
+            vec![encoding.has(smaller, &[key, other].concat()), !ClauseLiteral::Test(falls_short)];
         let is_covered = encoding.project("is-covered", covers, &row);
-        vec![encoding.has(larger.as_ref(), &row), !is_covered]
+        vec![encoding.has(larger, &row), !is_covered]
     }
 
     fn define_set(
@@ -390,10 +376,7 @@ impl Quiescence<'_, '_, '_> {
     fn row_of(&self, set: &MeasuredSet, letter: &str) -> Vec<SmtTerm> {
         let terms = self.terms_of(&set.rules[0].body);
         let sorts = set.rules[0].columns.iter().map(|&variable| terms.variable(variable).sort());
-        sorts
-            .enumerate()
-            .map(|(column, sort)| SmtTerm::variable(format!("{letter}.{column}"), sort))
-            .collect()
+        numbered_variables(&format!("{letter}."), sorts)
     }
 
     fn terms_of<'c>(&'c self, cube: &'c Cube) -> CubeTerms<'c> {
@@ -409,7 +392,7 @@ pub(super) fn differences(
     right: &EncodedFacts,
     predicate: PredicateId,
     row: &[SmtTerm],
-) -> Vec<Vec<ClauseLiteral>> {
+) -> Vec<ClauseBody> {
     if left.get(&predicate) == right.get(&predicate) {
         return Vec::new();
     }

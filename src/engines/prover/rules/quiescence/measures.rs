@@ -11,11 +11,9 @@
 //! Such a set is infinite, so even if it shrinks, its values need the side condition.
 
 use super::Quiescence;
-use crate::cubes;
-use crate::translate::rules::{
-    AggregateKind, ArrivalKind, PredicateId, PredicateKind, predicate_of, with_location,
-};
-use dedalus::program::cube::{Aspect, Cube, Operand, RankRule};
+use crate::cubes::{self, Aspect, Cube, Operand};
+use crate::translate::{AggregateKind, PredicateId, PredicateKind, predicate_of, with_location};
+use dedalus::program::cube::RankRule;
 use dedalus::program::{Comparator, Value};
 use itertools::Itertools as _;
 use smt::terms::Sort;
@@ -93,7 +91,7 @@ impl Quiescence<'_, '_, '_> {
     pub(super) fn measures(&self) -> Vec<Activity> {
         let mut measures = Vec::new();
         for predicate in self.triggered_predicates() {
-            let declaration = &self.rules.predicates[predicate];
+            let declaration = &self.rules[predicate];
             let is_input = self
                 .program
                 .environment
@@ -102,19 +100,17 @@ impl Quiescence<'_, '_, '_> {
                 .any(|rule| predicate_of(rule.relation) == predicate);
             let is_derived_event =
                 declaration.relation.is_some() && declaration.arrival.is_none() && !is_input;
-            if is_derived_event || declaration.arrival == Some(ArrivalKind::Offer) {
+            if is_derived_event || declaration.is_offer() {
                 measures.push(Activity::Occurs(predicate));
             }
         }
-        for &predicate in self
-            .cone
-            .iter()
-            .filter(|&&predicate| self.rules.predicates[predicate].is_message_or_timer())
+        for &predicate in
+            self.cone.iter().filter(|&&predicate| self.rules[predicate].is_message_or_timer())
         {
             let filters =
                 std::iter::once(None).chain(self.filters(predicate).into_iter().map(Some));
             measures.extend(filters.map(|filter| Activity::Sends(Traffic { predicate, filter })));
-            if !self.rules.predicates[predicate].cancellations.is_empty() {
+            if !self.rules[predicate].cancellations.is_empty() {
                 measures.push(Activity::Cancels(predicate));
             }
         }
@@ -130,8 +126,7 @@ impl Quiescence<'_, '_, '_> {
     /// location.
     fn filters(&self, predicate: PredicateId) -> Vec<(usize, Value)> {
         let mut filters = Vec::new();
-        for (column, &class) in self.rules.predicates[predicate].classes.iter().enumerate().skip(1)
-        {
+        for (column, &class) in self.rules[predicate].classes.iter().enumerate().skip(1) {
             let constants =
                 self.rules.constants.iter().filter(|constant| {
                     constant.class == class && constant.value.symbol().is_some()
@@ -172,7 +167,7 @@ impl Quiescence<'_, '_, '_> {
     }
 
     fn sets_of_table(&self, predicate: PredicateId) -> Vec<MeasuredSet> {
-        let sorts = &self.rules.predicates[predicate].sorts;
+        let sorts = &self.rules[predicate].sorts;
         let all_columns = Vec::from_iter(0..sorts.len());
         let declared_key =
             self.program.keys.iter().find(|key| predicate_of(key.relation) == predicate);
@@ -219,14 +214,11 @@ impl Quiescence<'_, '_, '_> {
     /// Returns the views whose last column is a count, with that as their value.
     fn counts(&self) -> Vec<MeasuredSet> {
         let is_count = |&read: &PredicateId| {
-            matches!(
-                self.rules.predicates[read].kind,
-                PredicateKind::Aggregate(AggregateKind::Count, _)
-            )
+            matches!(self.rules[read].kind, PredicateKind::Aggregate(AggregateKind::Count, _))
         };
         let mut sets = Vec::new();
         for &view in self.cone.difference(&self.stored()) {
-            let sorts = &self.rules.predicates[view].sorts;
+            let sorts = &self.rules[view].sorts;
             if self.system.encoding.structure.reads(view).iter().any(is_count)
                 && sorts.last() == Some(&Sort::Int)
             {

@@ -19,22 +19,21 @@ use crate::encoding::{
 };
 use crate::induction::Obligation;
 use crate::system::Version;
-use crate::translate::rules::{
-    ArrivalKind, ClauseAtom, ClauseLiteral, PredicateId, PredicateKind, predicate_of,
+use crate::translate::{
+    ArrivalKind, ClauseAtom, ClauseLiteral, PredicateId, PredicateKind, PredicateSet, predicate_of,
 };
 use dedalus::plant_bug;
 use dedalus::program::cube::Aspect;
-use dedalus::program::{Feature, RelationId, RuleKind};
-use smt::terms::{AxiomSource, SmtTerm};
-use std::collections::BTreeSet;
+use dedalus::program::{Feature, RelationId};
+use smt::terms::SmtTerm;
 
 /// The faithful effects of a step.
 #[derive(Clone, PartialEq)]
 struct Effects {
     /// The stored predicates that it does not change.
-    kept: BTreeSet<PredicateId>,
+    kept: PredicateSet,
     /// The messages and timers of which all that it sends is due.
-    sent: BTreeSet<PredicateId>,
+    sent: PredicateSet,
 }
 
 impl Quiescence<'_, '_, '_> {
@@ -55,10 +54,7 @@ impl Quiescence<'_, '_, '_> {
                 let (guard, step) = self.step_for_each(encoding, predicate, copy);
                 self.assume_effects(encoding, &guard, &step, &effects, &due);
             } else {
-                encoding.forbid(
-                    AxiomSource::Goal,
-                    vec![encoding.has(Some(&copy), &encoding.row(predicate))],
-                );
+                encoding.deny(vec![encoding.atom(copy, &encoding.row(predicate))]);
             }
         }
 
@@ -66,7 +62,7 @@ impl Quiescence<'_, '_, '_> {
             self.late.excluded.iter().filter(|activity| matches!(activity, Activity::Pending(_)))
         {
             let is_pending = self.encode(encoding, activity);
-            encoding.forbid(AxiomSource::Goal, is_pending);
+            encoding.deny(is_pending);
         }
         query
     }
@@ -83,17 +79,16 @@ impl Quiescence<'_, '_, '_> {
         let state = self.system.kept(Version::Before);
         for clause in &self.rules.clauses {
             let head = clause.head.predicate;
-            let lasts = self.rules.predicates[head].is_kept;
+            let lasts = self.rules[head].is_kept;
             plant_bug!(self.omitted, "absorbed", lasts = self.rules.has_state(head));
             let Some(trigger) = self.rules.sole_trigger(clause) else { continue };
-            let is_message =
-                self.rules.predicates[trigger.predicate].arrival == Some(ArrivalKind::Message);
-            if lasts && is_message && clause.kind != RuleKind::Async && self.cone.contains(&head) {
+            let is_message = self.rules[trigger.predicate].is_message();
+            if lasts && is_message && !clause.is_async() && self.cone.contains(&head) {
                 let received = self.received(encoding, trigger.predicate);
                 let (row, mut body) =
                     encoding.instantiate(clause, &anywhere(self.rules), &received);
                 body.push(!encoding.has(state.get(&head), &row));
-                encoding.forbid(AxiomSource::Goal, body);
+                encoding.deny(body);
             }
         }
     }
@@ -101,9 +96,8 @@ impl Quiescence<'_, '_, '_> {
     /// Returns the facts of a message that were sent and are no longer in flight.
     fn received(&self, encoding: &mut StepEncoding, message: PredicateId) -> EncodedFacts {
         let stamped = self.system.stamped_row(message, "X");
-        let [was_sent, is_flying] = [Aspect::Sent, Aspect::Flying].map(|aspect| {
-            encoding.has(self.system.copy_of((aspect, message), Version::Before).as_ref(), &stamped)
-        });
+        let [was_sent, is_flying] = [Aspect::Sent, Aspect::Flying]
+            .map(|aspect| self.system.had((aspect, message), &stamped));
         let copy = encoding.select(message, &encoding.row(message), vec![was_sent, !is_flying]);
         EncodedFacts::from_iter(copy.map(|copy| (message, copy)))
     }
@@ -113,12 +107,11 @@ impl Quiescence<'_, '_, '_> {
         let mut due = EncodedFacts::new();
         for &predicate in self.cone.iter().filter(|&&predicate| self.is_treated_fairly(predicate)) {
             let row = encoding.row(predicate);
-            let is_pending = match self.rules.predicates[predicate].enabled {
+            let is_pending = match self.rules[predicate].enabled {
                 Some(enabled) => encoding.has(self.system.idle.facts.get(&enabled), &row),
-                None => {
-                    let flying = self.system.copy_of((Aspect::Flying, predicate), Version::Before);
-                    encoding.has(flying.as_ref(), &self.system.stamped_row(predicate, "X"))
-                }
+                None => self
+                    .system
+                    .had((Aspect::Flying, predicate), &self.system.stamped_row(predicate, "X")),
             };
             let copy = encoding.declare(predicate, PredicateKind::Derived, &row);
             encoding.add_clause(copy, (row, vec![is_pending]));
@@ -130,7 +123,7 @@ impl Quiescence<'_, '_, '_> {
     /// Whether fairness forces a pending fact of a predicate to arrive. A timer that has drained
     /// counts, since none is pending or set again.
     fn is_treated_fairly(&self, predicate: PredicateId) -> bool {
-        let declaration = &self.rules.predicates[predicate];
+        let declaration = &self.rules[predicate];
         match declaration.arrival {
             None => false,
             Some(ArrivalKind::Offer) => {
@@ -154,10 +147,10 @@ impl Quiescence<'_, '_, '_> {
     /// Iterates over the timers that are not sure to fire.
     pub(super) fn canceled_timers(&self) -> impl Iterator<Item = RelationId> {
         let unsure = self.cone.iter().filter(|&&predicate| {
-            self.rules.predicates[predicate].arrival == Some(ArrivalKind::Timer)
+            self.rules[predicate].arrival == Some(ArrivalKind::Timer)
                 && !self.is_treated_fairly(predicate)
         });
-        unsure.filter_map(|&timer| self.rules.predicates[timer].relation)
+        unsure.filter_map(|&timer| self.rules[timer].relation)
     }
 
     /// Returns the stored state, without what has ended.
@@ -177,10 +170,10 @@ impl Quiescence<'_, '_, '_> {
         predicate: PredicateId,
         due: PredicateId,
     ) -> (ClauseAtom, EncodedStep) {
-        let mut row = parameters(&self.rules.predicates[predicate].sorts);
+        let mut row = parameters(&self.rules[predicate].sorts);
         let head = [&row[..1], &row].concat();
         let steps = encoding.declare(predicate, PredicateKind::Derived, &head);
-        encoding.add_clause(steps, (head, vec![encoding.has(Some(&due), &row)]));
+        encoding.add_clause(steps, (head, vec![encoding.atom(due, &row)]));
         let guard = ClauseAtom {
             predicate: steps,
             arguments: [vec![anywhere(self.rules)], row.clone()].concat(),
@@ -219,7 +212,7 @@ impl Quiescence<'_, '_, '_> {
                 differences(encoding, &self.late_state(), &step.carried, predicate, &row)
             {
                 change.insert(0, applies.clone());
-                encoding.forbid(AxiomSource::Goal, change);
+                encoding.deny(change);
             }
         }
         for predicate in &effects.sent {
@@ -232,8 +225,7 @@ impl Quiescence<'_, '_, '_> {
     /// Finds the faithful effects of an arrival of a predicate, or with `None` of the idle step.
     fn faithful_effects(&mut self, trigger: Option<PredicateId>) -> Effects {
         let is_sent = |&predicate: &PredicateId| {
-            self.rules.predicates[predicate].is_message_or_timer()
-                && self.is_treated_fairly(predicate)
+            self.rules[predicate].is_message_or_timer() && self.is_treated_fairly(predicate)
         };
         let effects = Effects {
             kept: self.stored(),

@@ -8,13 +8,12 @@ use super::late::{LateSteps, differences};
 use super::measures::{Activity, MeasuredSet};
 use super::{Order, Quiescence};
 use crate::counterexample::{CandidateCounterexample, Remark, Remedy};
-use crate::cubes::{CubeMatcher, NumericFacts};
+use crate::cubes::{Aspect, CubeMatcher, NumericFacts};
 use crate::guess::SampledStep;
 use crate::rations;
 use crate::system::Version;
-use crate::translate::rules::{PredicateId, predicate_of};
+use crate::translate::{PredicateId, predicate_of};
 use dedalus::plant_bug;
-use dedalus::program::cube::Aspect;
 use itertools::Itertools as _;
 use std::rc::Rc;
 

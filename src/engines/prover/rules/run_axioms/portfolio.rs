@@ -7,7 +7,7 @@
 
 use crate::claims::{ClaimId, Ledger, ProofClaim};
 use crate::context::Context;
-use crate::translate::rules::{ClausalProgram, PredicateId};
+use crate::translate::{ClausalProgram, PredicateId};
 use itertools::Itertools as _;
 use smt::instantiation::PortfolioEntry;
 use smt::terms::Axiom;
@@ -203,8 +203,7 @@ impl<'a> Selector<'a> {
             return false;
         }
         let Context { rules, structure, .. } = self.context;
-        let is_table =
-            structure.is_carried[predicate] && !rules.predicates[predicate].is_projection;
+        let is_table = structure.is_carried[predicate] && !rules[predicate].is_projection;
         let has_lemma = self.in_lemmas.contains(&predicate);
         match opaque {
             Opaque::Nothing => false,

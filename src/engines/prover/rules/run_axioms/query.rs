@@ -7,21 +7,19 @@
 //! | Form | Meaning |
 //! |---|---|
 //! | [counterexample](counterexample_axioms) | `bad` has a fact at the position `now`. |
-//! | [hypothesis](hypothesis_axiom) | `bad` has no fact before `now`. |
-//! | [proved claim](proved_axiom) | `bad` has no fact at any time. |
+//! | [hypothesis](claim_axiom) | `bad` has no fact before `now`. |
+//! | [proved claim](claim_axiom) | `bad` has no fact at any time. |
 
 use crate::axioms::{
     BodyFormula, BodyTime, NEGATION_COST, RunSetting, SymbolicRun, existential_closure,
     integer_variable, late, now, with_background_axioms,
 };
-use crate::claims::lemma::Lemma;
-use crate::claims::{ClaimId, Ledger, ProofClaim};
+use crate::claims::{ClaimId, Ledger, Lemma, ProofClaim};
 use crate::context::Context;
 use crate::rule::QueryExtent;
-use crate::translate::rules::{ClauseAtom, ClauseLiteral, PredicateId, TimeDomain};
+use crate::translate::{ClauseAtom, ClauseLiteral, PredicateId, PredicateSet};
 use dedalus::program::PropertyKind;
 use smt::terms::{Axiom, AxiomSource, SmtTerm, Trigger};
-use std::collections::BTreeSet;
 
 /// In a safety query, the cost of adding a node to the snapshot although no formula reads its facts
 /// there.
@@ -38,29 +36,28 @@ pub(crate) fn query(
     let context = ledger.context;
     let goal = &ledger[claim].claim;
     let run = run_for(context, goal);
-    let cone = context.structure.cone(goal.predicates());
+    let cone = ledger.cone(claim);
     let mut axioms = counterexample_axioms(goal, &run);
     let mut predicates = cone.clone();
     predicates.extend(context.rules.predicates_in_assumptions());
 
     let is_usable = |&index: &ClaimId| is_usable_for(ledger, goal, &cone, index);
-    let mut assume = |index: ClaimId, axiom: Axiom| {
-        predicates.extend(ledger[index].claim.predicates());
-        axioms.push(axiom.because(AxiomSource::Claim(index.index()), ledger.describe(index)));
+    let mut assume = |id: ClaimId, role: &str, before: Option<SmtTerm>| {
+        let assumed = &ledger[id].claim;
+        if let Some(axiom) = claim_axiom(assumed, format!("{role}.{id}"), &run, before) {
+            predicates.extend(assumed.predicates());
+            axioms.push(axiom.because(AxiomSource::Claim(id.index()), ledger.describe(id)));
+        }
     };
-    for index in ledger.proved_claims().filter(is_usable) {
-        if let Some(axiom) = proved_axiom(&ledger[index].claim, index, &run) {
-            assume(index, axiom);
-        }
+    for id in ledger.proved_claims().filter(is_usable) {
+        assume(id, "claim", None);
     }
-    for index in hypotheses.iter().copied().filter(is_usable) {
-        if let Some(axiom) = hypothesis_axiom(&ledger[index].claim, index, &run) {
-            assume(index, axiom);
-        }
+    for id in hypotheses.iter().copied().filter(is_usable) {
+        assume(id, "hypothesis", Some(now()));
     }
 
     if extent == QueryExtent::All {
-        predicates.extend(PredicateId::range(context.rules.predicates.len()));
+        predicates.extend(context.rules.predicate_ids());
         run.request_all_ever_axioms();
     }
     with_background_axioms(axioms, &run, &context.structure.cone(predicates))
@@ -79,7 +76,7 @@ fn run_for<'c>(context: &'c Context<'_>, claim: &ProofClaim) -> SymbolicRun<'c> 
 fn is_usable_for(
     ledger: &Ledger<'_>,
     goal: &ProofClaim,
-    cone: &BTreeSet<PredicateId>,
+    cone: &PredicateSet,
     claim: ClaimId,
 ) -> bool {
     // Soundness needs this test, because the run of a safety query need not be fair.
@@ -154,7 +151,7 @@ fn violation(lemma: &Lemma, run: &SymbolicRun<'_>, subject_time: SubjectTime) ->
 /// Whether an atom is local, or reads the history of a projection of local facts.
 fn is_tied_to_steps(atom: &ClauseAtom, run: &SymbolicRun<'_>) -> bool {
     let rules = run.setting.rules;
-    rules.predicates[atom.predicate].time == TimeDomain::Local
+    rules[atom.predicate].is_local()
         || rules.histories.values().any(|&history| history == atom.predicate)
 }
 
@@ -191,25 +188,23 @@ fn spreading_axiom(
     premise.implying(name, holds_in_some_step(run, elsewhere))
 }
 
-/// States a proved claim, if it is a lemma.
-fn proved_axiom(claim: &ProofClaim, index: ClaimId, run: &SymbolicRun<'_>) -> Option<Axiom> {
+/// States a claim, if it is a lemma. With `before`, it says only that there is no counterexample
+/// before this position.
+fn claim_axiom(
+    claim: &ProofClaim,
+    name: String,
+    run: &SymbolicRun<'_>,
+    before: Option<SmtTerm>,
+) -> Option<Axiom> {
     let ProofClaim::Never(lemma) = claim else { return None };
-    let name = format!("claim.{index}");
     if lemma.spreading.is_some() {
-        return spreading_axiom(name, lemma, run, None);
+        return spreading_axiom(name, lemma, run, before);
     }
-    violation(lemma, run, SubjectTime::Any).implying(name, SmtTerm::truth(false))
-}
-
-/// States that a claim has no counterexample before `now`, if it is a lemma.
-fn hypothesis_axiom(claim: &ProofClaim, index: ClaimId, run: &SymbolicRun<'_>) -> Option<Axiom> {
-    let ProofClaim::Never(lemma) = claim else { return None };
-    let name = format!("hypothesis.{index}");
-    if lemma.spreading.is_some() {
-        return spreading_axiom(name, lemma, run, Some(now()));
-    }
+    let Some(bound) = before else {
+        return violation(lemma, run, SubjectTime::Any).implying(name, SmtTerm::truth(false));
+    };
     let body = violation(lemma, run, SubjectTime::Named);
-    body.implying(name, now().at_most(subject_position(lemma, run)?))
+    body.implying(name, bound.at_most(subject_position(lemma, run)?))
 }
 
 /// Returns axioms that describe a counterexample to a claim. If the claim is proved by induction,

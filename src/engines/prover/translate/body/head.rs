@@ -139,7 +139,7 @@ impl ClauseBuilder<'_, '_> {
         }
 
         let parts = self.translator.head_predicate(self.rule.head.relation);
-        let element_class = self.translator.rules.predicates[parts].classes[row.len()];
+        let element_class = self.translator.rules[parts].classes[row.len()];
         let element = self.fresh_variable("E", element_class);
         // Even `{}` gets a clause, because that tells whether nodes store the relation.
         let never = ClauseLiteral::Test(SmtTerm::any([]));
@@ -191,10 +191,10 @@ impl ClauseBuilder<'_, '_> {
 
         let Translator { program, rules, .. } = &*self.translator;
         let source = self.literals[index].predicate()?;
-        let parts = rules.predicates[source].members()?;
+        let parts = rules[source].members()?;
         let head_lattice = &program.relation(self.rule.head.relation).lattice;
         let has_same_lattice =
-            rules.predicates[parts].is_part && program.relations[source].lattice == *head_lattice;
+            rules[parts].is_part && program.relations[source].lattice == *head_lattice;
         // The two occurrences are those in the atom and in the head.
         if has_same_lattice && self.count_occurrences(value, head_row) == 2 {
             Some(index)
@@ -223,7 +223,7 @@ impl ClauseBuilder<'_, '_> {
             self.literals[literal].atom().expect("internal error: no atom to copy").clone();
         atom.predicate = self.translator.rules.head_predicate(atom.predicate);
 
-        let classes = &self.translator.rules.predicates[atom.predicate].classes;
+        let classes = &self.translator.rules[atom.predicate].classes;
         let part_class = classes[classes.len() - 1];
         let part = self.fresh_variable("Part", part_class);
         for row in [&mut atom.arguments[..], head_row] {

@@ -4,7 +4,7 @@
 //! `vote.some(B) :- vote(B, V)`. So no body needs a quantifier under a negation.
 
 use super::{ClauseBuilder, TypedTerm, Viewpoint, split_terms_and_classes};
-use crate::translate::rules::{ClauseAtom, ClauseLiteral, NormalClause, PredicateKind, TimeDomain};
+use crate::translate::rules::{ClauseAtom, ClauseBody, NormalClause, PredicateKind, TimeDomain};
 use crate::translate::sorts::{ClassIndex, NODES};
 use dedalus::program::RelationId;
 use smt::terms::SmtTerm;
@@ -93,7 +93,7 @@ impl ClauseBuilder<'_, '_> {
         mut self,
         key: &ProjectionKey,
         classes: &[ClassIndex],
-    ) -> (Vec<TypedTerm>, Vec<ClauseLiteral>) {
+    ) -> (Vec<TypedTerm>, ClauseBody) {
         let mut head_row = Vec::new();
         if self.viewpoint == Viewpoint::Node {
             // Other rules reuse the projection, so it applies at every node.
