@@ -45,6 +45,7 @@ impl<'c> Dataflow<'c> {
     pub(crate) fn of(context: &'c Context<'c>) -> Self {
         Dataflow { context, rules: &context.rules, structure: &context.structure }
     }
+
     /// Whether a claim, which may come from a certificate, has a meaning in this program.
     pub(crate) fn is_well_formed(&self, claim: &ConfluenceClaim) -> bool {
         let declaration = |predicate: &PredicateId| self.rules.predicates.get(predicate.index());

@@ -215,6 +215,7 @@ pub(crate) struct Pass {
     pub starts_upstream: bool,
 }
 
+/// The first pass, which suffices because most obligations are either easy or false.
 pub(crate) const QUICK: Pass = Pass {
     query: 800_000,
     max_cost: 250,
@@ -223,6 +224,7 @@ pub(crate) const QUICK: Pass = Pass {
     starts_upstream: true,
 };
 
+/// The pass for the claims that commuting updates have left open too.
 pub(crate) const THOROUGH: Pass = Pass {
     query: 8_000_000,
     max_cost: 400,

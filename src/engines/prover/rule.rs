@@ -11,11 +11,10 @@
 //!
 //!    ```ignore
 //!    //! Refutes a violation without any induction hypothesis. That is sound because each run is
-//!    //! a model of the axioms, which for a safety claim allow all faults.
+//!    //! a model of the axioms, which for a safety claim allow the declared faults.
 //!
 //!    use super::run_axioms::query;
-//!    use crate::claims::outline::Outline;
-//!    use crate::claims::{ClaimId, Ledger, RuleName};
+//!    use crate::claims::{ClaimId, Ledger, Outline, RuleName};
 //!    use crate::rule::{Prover, Query, QueryExtent, Rule};
 //!
 //!    pub(super) struct Directly;

@@ -1,6 +1,6 @@
 //! A program as a symbolic transition system: any state of the network, one step of a node that we
 //! call the *actor*, and the state after it. Each real step is a model of this
-//! [encoding](super::encoding).
+//! [encoding](crate::encoding).
 //!
 //! A state consists of *tables*, each of which is an [`Aspect`] of a predicate, such as
 //! `kept token` or `flying grant`. A table has three [versions](Version), which TLA+ would write as

@@ -29,7 +29,6 @@ impl ClausalProgram {
     /// Whether a predicate is a *view*: each step computes it afresh, with deductive rules alone.
     pub(crate) fn is_view(&self, predicate: PredicateId) -> bool {
         let declaration = &self[predicate];
-
         declaration.is_local()
             && !declaration.is_kept
             && matches!(declaration.kind, PredicateKind::Derived | PredicateKind::Aggregate(..))
