@@ -166,7 +166,7 @@ pub(crate) struct Induction<'i, 'p> {
     /// The predicates, apart from input events, that guesses may read with `ever`.
     pub ghosts: PredicateSet,
     vocabulary: Vocabulary,
-    /// Whether the next counterexample should bring in the [`routine`] invariants.
+    /// Whether the next counterexample should bring in the routine invariants.
     pub wants_routine: bool,
     /// Whether the queries about lemmas compare all counts.
     compares_counts: bool,

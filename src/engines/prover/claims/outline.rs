@@ -12,7 +12,7 @@ use std::sync::Arc;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum ProofPart {
-    /// The obligation with this number, in the order of [`Induction::require`], holds.
+    /// The obligation with this number, in the order in which the rule requires them, holds.
     Required(usize),
     /// No reachable state matches the cube with this number.
     Reached(usize),

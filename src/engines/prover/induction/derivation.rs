@@ -1,4 +1,5 @@
-//! The two further inductions that the proof of an [ordered lemma](super::OrderedLemma) may use.
+//! The two further inductions that the proof of an [ordered lemma](crate::claims::Ledger::lemmas)
+//! may use.
 //!
 //! **Soundness.** Suppose that some cube of an invariant has a match in some run. Take
 //!

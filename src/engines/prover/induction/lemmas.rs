@@ -70,7 +70,7 @@ struct PartResult {
     work: u64,
 }
 
-/// How far the check of the [ordered lemmas](Ledger::lemmas) has come.
+/// How far the check of the [ordered lemmas](crate::claims::Ledger::lemmas) has come.
 #[derive(Default)]
 pub(crate) struct LemmaCheck {
     /// The number of leading lemmas that follow from all lemmas together.

@@ -117,7 +117,7 @@ enum Phase {
     /// It deduces a fact of `head`, after those of all lower strata. Within the stratum, facts are
     /// ordered by their shortest derivations, and so the `premises` of the rule come first.
     Deduction { head: PredicateId, premises: Vec<ClauseAtom> },
-    /// Its [machines](Machine) move.
+    /// Its [machines](crate::claims::Machine) move.
     Move,
     /// It sends a fact, or stores one for its next step.
     Effect,

@@ -5,7 +5,7 @@
 //!
 //! **Prophecy.** Some lemmas about runs are not inductive even so. In Paxos, a proposal must agree
 //! with each value that a lower ballot chooses, *even later on*. So an atom with
-//! [`Aspect::Sometime`] reads a view such as `chosen` in one fixed step, wherever that is in the
+//! [`Sometime`] reads a view such as `chosen` in one fixed step, wherever that is in the
 //! run. All that we know of this step is that the facts behind the view are in the history of some
 //! *later* state L.
 //!

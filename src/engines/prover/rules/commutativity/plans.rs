@@ -58,7 +58,7 @@ pub(super) struct UpdatePlan {
     pub role: Option<PredicateId>,
     /// The local predicates that the claim reads.
     pub observed: PredicateSet,
-    /// The [basis](basis) of `observed`.
+    /// The [`basis`] of `observed`.
     pub basis: PredicateSet,
     pub updates: PredicateSet,
     /// The predicates that are evaluated by F, the step in which only updates arrive.
