@@ -76,7 +76,8 @@ impl Invocation {
         watchdog.start();
     }
 
-    /// Completes the limits with signals and the memory of this process.
+    /// Completes the limits with signals and the memory of this process. The watchdog enforces
+    /// them from now on, so they include the wait for a pipe.
     pub(crate) fn limit(&self, limits: QuestionLimits) -> QuestionLimits {
         let default = || {
             let total = watershed::memory::memory_limit();
@@ -85,6 +86,7 @@ impl Invocation {
         let max_memory = limits.max_memory.unwrap_or_else(default);
         self.max_memory.store(max_memory, Ordering::Relaxed);
         memory::set_limit(max_memory);
+        self.session.budget(&limits);
 
         QuestionLimits {
             max_memory: Some(memory::computation_threshold(max_memory)),

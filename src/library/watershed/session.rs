@@ -8,7 +8,7 @@ mod outputs;
 mod request;
 
 pub use answer::Conclusion;
-pub use host::{Host, Progress, ProofMeter};
+pub use host::{Host, Progress, ProofMeter, replace_file};
 pub use interim::Interim;
 pub use outputs::OutputFile;
 pub use request::{Format, Request, Verbosity};

@@ -19,7 +19,6 @@ use crate::check::vacuous::Vacuity;
 use classifier::Analysis;
 use dedalus::program::{Program, Property};
 use dedalus::source::SourceMap;
-use render::next_step::ProgramChanges;
 use verify::answer::ReplayedViolation;
 use verify::read::open::OpenProgram;
 use verify::valuations::SearchedCases as Cases;
@@ -122,21 +121,6 @@ impl<'a> CheckCase<'a> {
             valuations: None,
             open: None,
             sizes: None,
-        }
-    }
-
-    /// Returns the settings under which another command reads [`Self::program`].
-    pub(crate) fn changes(&self) -> ProgramChanges {
-        let valuation = match self.valuations {
-            Some(searched) => searched.valuation(),
-            None => self.program.premises.valuation.as_ref().map(|given| given.text.as_str()),
-        };
-        let has_other_constants = self.instance.is_some() || self.sizes.is_some();
-        ProgramChanges {
-            constants: has_other_constants.then(|| self.program.given_constants.clone()),
-            instance: self.instance.map(str::to_string),
-            valuation: valuation.map(str::to_string),
-            ..ProgramChanges::default()
         }
     }
 

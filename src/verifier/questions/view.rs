@@ -233,6 +233,23 @@ pub(crate) fn basis_rows(theorems: &[Theorem], proviso: &str) -> Vec<LabeledRow>
     labeled("basis", lines.into_iter().map(Text::from)).collect()
 }
 
+impl CheckCase<'_> {
+    /// Returns the settings under which another command reads [`Self::program`].
+    pub(crate) fn changes(&self) -> ProgramChanges {
+        let valuation = match self.valuations {
+            Some(searched) => searched.valuation(),
+            None => self.program.premises.valuation.as_ref().map(|given| given.text.as_str()),
+        };
+        let has_other_constants = self.instance.is_some() || self.sizes.is_some();
+        ProgramChanges {
+            constants: has_other_constants.then(|| self.program.given_constants.clone()),
+            instance: self.instance.map(str::to_string),
+            valuation: valuation.map(str::to_string),
+            ..ProgramChanges::default()
+        }
+    }
+}
+
 /// Returns the steps that replay schedules.
 pub fn replay_steps(program: &ProgramChanges, schedules: &[String]) -> Vec<NextStep> {
     let mut steps = Vec::new();

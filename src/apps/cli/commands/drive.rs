@@ -90,8 +90,6 @@ pub(super) fn run(arguments: &DriveArguments, invocation: &mut Invocation) -> Re
     let program = arguments.faults.apply(&arguments.program)?;
     let mut settings = invocation.settings(&program, arguments.limits.limits());
     settings.properties.clone_from(&arguments.property);
-    // The time limit includes the wait for a pipe.
-    invocation.session.budget(&settings.limits);
 
     let mut runs = match &arguments.schedule {
         Some(argument) => Runs::given(GivenRuns::read(argument)?),

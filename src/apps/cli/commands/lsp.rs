@@ -28,8 +28,7 @@ pub struct LspArguments {
 #[expect(clippy::disallowed_methods, reason = "the editor reads standard output")]
 pub(super) fn run(arguments: &LspArguments, invocation: &mut Invocation) -> Result<Exit, Error> {
     if arguments.analyze {
-        // This tells the watchdog the limits.
-        invocation.session.budget(&invocation.limit(arguments.limits.limits()));
+        invocation.limit(arguments.limits.limits());
         let Ok(analysis) = worker::answer(&mut std::io::stdin()) else {
             return Ok(Exit::Invalid);
         };

@@ -27,7 +27,5 @@ pub struct ReplayArguments {
 /// Runs `watershed replay`.
 pub(super) fn run(arguments: &ReplayArguments, invocation: &mut Invocation) -> Result<Exit, Error> {
     let settings = invocation.settings(&arguments.program, arguments.limits.limits());
-    // The time limit includes the wait for a pipe.
-    invocation.session.budget(&settings.limits);
     invocation.ask(Replay(GivenRuns::read(&arguments.schedule)?), settings)
 }

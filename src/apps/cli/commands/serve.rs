@@ -55,8 +55,7 @@ pub(super) fn run(arguments: &ServeArguments, invocation: &mut Invocation) -> Re
     let ServeArguments { port, limits, .. } = arguments;
     let limit_options = limits.arguments();
     if arguments.answer {
-        // The limits include the wait for the request.
-        invocation.session.budget(&invocation.limit(limits.limits()));
+        invocation.limit(limits.limits());
         return Ok(answer::run(&limit_options, invocation));
     }
 

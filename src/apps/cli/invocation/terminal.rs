@@ -3,10 +3,10 @@
 use super::console::{self, Color, write_stderr, write_stdout};
 use super::progress::ProgressLine;
 use super::spelling::Spelling;
-use std::io::{self, Write as _};
+use std::io;
 use std::path::Path;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use watershed::session::{Host, NextStep, Request, Verbosity};
+use watershed::session::{Host, NextStep, Request, Verbosity, replace_file};
 use watershed::syntax::diagnostic::Diagnostic;
 use watershed::syntax::diagnostic::render::render;
 use watershed::syntax::files;
@@ -95,8 +95,8 @@ impl Host for Terminal {
             return Ok(());
         }
 
-        let write = || files::replace(path, |file| file.write_all(text.as_bytes()));
-        // A pipe waits for its reader, whereas ending the write of a file would leave a part behind.
+        let write = || replace_file(path, text);
+        // A pipe waits for its reader, but a file that is cut short would leave a part behind.
         if path.exists() && !path.is_file() { console::may_block(write) } else { write() }
     }
 

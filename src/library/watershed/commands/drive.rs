@@ -126,7 +126,7 @@ impl Runs {
         Runs::new(RunsKind::Given(runs))
     }
 
-    /// Takes the counterexamples in a report of the same checker's [`check`](crate::Checker::check).
+    /// Takes the counterexamples in a report of the same checker's `check`.
     pub fn counterexample(report: &Report<CheckObject>) -> Self {
         Runs::new(RunsKind::Counterexample(Box::new(report.details.clone())))
     }

@@ -144,7 +144,7 @@ impl Command for Recheck {
             Some((renumbered, accepted)) => (renumbered, Ok(accepted.clone())),
             None => (model, result),
         };
-        // A declared join or function that has broken its laws voids every answer about the program.
+        // A declared join or function that has broken its laws voids every answer.
         if let Some(error) = model.program.broken_law() {
             return Err(Error::new(&model.sources, [error]));
         }

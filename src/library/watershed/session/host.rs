@@ -31,13 +31,21 @@ pub trait Host: Send + Sync {
     /// # Errors
     /// Returns the error of the operating system, and leaves the old file.
     fn save(&self, path: &Path, text: &str) -> io::Result<()> {
-        files::replace(path, |file| file.write_all(text.as_bytes()))
+        replace_file(path, text)
     }
 
     /// Returns a step as its user would type it. With `None`, the answer leaves it out.
     fn spell(&self, _step: &NextStep) -> Option<String> {
         None
     }
+}
+
+/// What [`Host::save`] does by default.
+///
+/// # Errors
+/// Returns the error of the operating system, and leaves the old file.
+pub fn replace_file(path: &Path, text: &str) -> io::Result<()> {
+    files::replace(path, |file| file.write_all(text.as_bytes()))
 }
 
 impl<F: Fn(Progress) + Send + Sync> Host for F {

@@ -43,7 +43,7 @@ impl Command for Stratified {
 
         let Some(evaluation) = stratified_model(&model.program, budget) else {
             let reasons = model.analysis.classification.against(Class::DedalusS);
-            // A column that merges is outside DedalusS too, but does not prevent a stratified model.
+            // A column that merges is outside DedalusS too, but allows a stratified model.
             let errors: Vec<Diagnostic> = reasons
                 .filter(|reason| reason.kind != ExclusionKind::Merges)
                 .map(not_in_dedalus_s)
