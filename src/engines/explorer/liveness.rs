@@ -106,7 +106,7 @@ pub use steps::FAILURE;
 
 use crate::driver::{ResumableSearch, SearchEnd};
 use crate::reduction::{Reductions, Savings};
-use dedalus::program::{Feature, Program, RelationId, RuleKind};
+use dedalus::program::{Feature, Program, RelationId};
 use expansion::ExpansionNote;
 use ids::{List, StemStateId};
 use judge::{JudgingResult, StemCoverage};
@@ -154,11 +154,8 @@ pub fn supports(feature: Feature) -> bool {
 pub fn reduces_batches(program: &Program, reductions: Reductions) -> bool {
     let can_fail = true;
     let treatments = monotonicity::treatments(program, reductions, can_fail);
-    let stages_messages = program
-        .rules
-        .iter()
-        .filter(|rule| rule.kind == RuleKind::Async)
-        .any(|rule| treatments[rule.head.relation].staged_as.is_some());
+    let stages_messages =
+        program.async_heads().any(|relation| treatments[relation].staged_as.is_some());
 
     stages_messages
         && !program.has(Feature::Serial)
@@ -352,11 +349,9 @@ impl<'p> FairSearch<'p> {
             .map(|reduced| ExpansionNote::decode(tables.steps.list(reduced.note)))
             .filter(|note| matches!(note, ExpansionNote::Eager(_)))
             .count();
-        // `cover.expanded` leaves out the states that were covered by the time they were dequeued.
-        let dequeued_states = self.cover.states() - self.cover.frontier();
 
         Savings {
-            covered: dequeued_states.saturating_sub(self.cover.expanded),
+            covered: self.cover.covered(),
             dead: tables.learned.dead.dropped_count(),
             symmetric: tables.symmetric_values().len(),
             early: tables.steps.table.messages.iter().filter(|message| message.is_early).count(),

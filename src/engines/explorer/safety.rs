@@ -160,10 +160,8 @@ impl<'p> SafetySearch<'p> {
     /// Returns what the reductions have left out.
     pub fn savings(&self) -> Savings {
         let NodeStates { dead, renaming, .. } = &self.move_system.node_states;
-        // `cover.expanded` leaves out the states that were covered by the time they were dequeued.
-        let dequeued_states = self.cover.states() - self.cover.frontier();
         Savings {
-            covered: dequeued_states.saturating_sub(self.cover.expanded),
+            covered: self.cover.covered(),
             dead: dead.as_ref().map_or(0, DeadMessages::dropped_count),
             symmetric: renaming.as_ref().map_or(0, |renaming| renaming.values().len()),
             ..Savings::default()

@@ -2,7 +2,7 @@
 
 use crate::messages::addressed;
 use crate::steps::Machine;
-use dedalus::program::{Fault, LocatedFact, NodeId};
+use dedalus::program::{LocatedFact, NodeId};
 use dedalus::schedule::Delivered;
 use search::system::TransitionError;
 use semantics::StepRecord;
@@ -28,7 +28,7 @@ impl Machine<'_> {
             record.copies(&LocatedFact { node: message.to, fact }) as u32
         };
         let copies = Vec::from_iter(self.sent(step.result.sent).iter().map(copies_of));
-        let restarts = record.faults.contains(&Fault::Restart);
+        let restarts = record.restarts();
         self.commit_with(step, &|index, _| copies[index], restarts, record.crashes())?;
         self.log.clear();
         Ok(())

@@ -178,7 +178,7 @@ pub fn execute<'p>(
         }
         Err(end) => {
             let stem = execution.records.iter().map(StepRecord::scheduled).collect();
-            let schedule = Schedule { stem, cycle: Vec::new() };
+            let schedule = Schedule::without_loop(stem);
             SimulatedRun { schedule, records: execution.records, end }
         }
     }

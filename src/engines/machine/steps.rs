@@ -16,7 +16,7 @@
 use crate::log::Event;
 use crate::messages::{SentKind, WalkNote};
 use crate::walk::DeliveryEffect;
-use dedalus::program::{Fact, NodeId, Program, RelationId};
+use dedalus::program::{Fact, NodeId, Program};
 use network::{Network, Outgoing};
 use rustc_hash::FxHashMap;
 use search::system::{System as _, TransitionChoice, TransitionError};
@@ -133,11 +133,13 @@ pub(crate) struct Machine<'p> {
 impl<'p> Machine<'p> {
     /// Creates empty tables. [`Self::reset`] starts the first run.
     pub(crate) fn new(program: &'p Program, budget: &Budget) -> Self {
-        let relations = RelationId::range(program.relations.len());
         Machine {
             system: AsynchronousSystem::new(program, budget, &CopyCounting::default()),
             budget: budget.clone(),
-            sent_kinds: relations.map(|relation| SentKind::new(program, relation)).collect(),
+            sent_kinds: program
+                .relation_ids()
+                .map(|relation| SentKind::new(program, relation))
+                .collect(),
 
             state: Vec::new(),
             next_state: Vec::new(),

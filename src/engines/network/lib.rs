@@ -73,7 +73,7 @@ impl<'p, M: Clone + Eq + Hash, N: Default> Network<'p, M, N> {
         let clock_width = if program.has(Feature::Causal) { count } else { 0 };
         Network {
             program,
-            routes: RelationId::range(program.relations.len()).map(route).collect(),
+            routes: program.relation_ids().map(route).collect(),
             envelopes: Vec::new(),
             has_crashed: vec![false; count],
             clocks: vec![vec![0; clock_width]; count],

@@ -313,19 +313,9 @@ fn show_sum(sum: &LinearSum, comparator: Comparator, bound: i128, domain: &Domai
 
     let [left, right] = [left, right].map(|side| side.join(" + "));
     if is_right_longer {
-        format!("{right} {} {left}", mirrored(comparator))
+        format!("{right} {} {left}", comparator.mirrored())
     } else {
         format!("{left} {comparator} {right}")
-    }
-}
-
-fn mirrored(comparator: Comparator) -> Comparator {
-    match comparator {
-        Comparator::Lt => Comparator::Gt,
-        Comparator::Le => Comparator::Ge,
-        Comparator::Gt => Comparator::Lt,
-        Comparator::Ge => Comparator::Le,
-        Comparator::Eq | Comparator::Ne => comparator,
     }
 }
 

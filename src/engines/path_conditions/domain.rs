@@ -126,9 +126,9 @@ impl Domain {
         loop {
             let mut integers = Vec::new();
             for Assumption { left, comparator, right, .. } in &self.assumptions {
-                let is_ordering = !matches!(comparator, Comparator::Eq | Comparator::Ne);
                 for (side, other) in [(left, right), (right, left)] {
-                    if is_computed(side) || (is_ordering && self.is_integer_expr(other, is_integer))
+                    if is_computed(side)
+                        || (comparator.is_ordering() && self.is_integer_expr(other, is_integer))
                     {
                         integers.extend(self.unknowns_in(side));
                     }

@@ -218,7 +218,7 @@ impl Walker<'_> {
             let location = self.columns[id][0];
             let last_column = self.columns[id][relation.arity];
             self.address(location);
-            if program.environment.unlocated.contains(&id) {
+            if program.is_unlocated(id) {
                 self.constant(location, NOWHERE);
             }
             if relation.builtin {

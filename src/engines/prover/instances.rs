@@ -240,7 +240,7 @@ impl GeneratedInstance {
     pub(crate) fn text_with(&self, new_names: &BTreeMap<&Value, String>) -> String {
         // `--instance` replaces the fixed inputs too, so the text lists them.
         let program = &self.program;
-        let inputs = given_inputs(program, |id| program.relation(id).is_edb());
+        let inputs = given_inputs(program, |id| program.is_edb(id));
         let nodes = program.nodes.iter().map(|node| self.show_value(node, new_names)).join(", ");
         let items = chain!([format!("nodes {nodes}")], self.show_facts(&inputs, new_names));
         items.map(|item| item + ";").join(" ")

@@ -44,11 +44,12 @@ use dedalus::program::{
 };
 use itertools::Itertools as _;
 use semantics::budget::Budget;
+use semantics::threads::lock;
 use smt::script::{DEFAULT_WORK_LIMIT, ScriptAnswer, satisfiable};
 use std::any::Any;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
-use std::sync::{Mutex, PoisonError};
+use std::sync::Mutex;
 
 const SET_SORT: &str = "(Array Real Bool)";
 const EMPTY_SET: &str = "((as const (Array Real Bool)) false)";
@@ -56,8 +57,7 @@ const EMPTY_SET: &str = "((as const (Array Real Bool)) false)";
 /// Tries to prove the laws of all declared joins that a program uses. For each that is proved, it
 /// sets [`UserLattice::proved`], and removes the warning that only small values were checked.
 pub fn prove(program: &Program, diagnostics: &mut Vec<Diagnostic>) {
-    let column_types = program.relations.iter().filter_map(|relation| relation.lattice.as_ref());
-    for declared in column_types.flat_map(Lattice::declared_joins) {
+    for declared in program.lattices().flat_map(Lattice::declared_joins) {
         let lattice = &declared.definition;
         let Some(clauses) = join_clauses(lattice) else { continue };
         let is_proved = lattice.proved.get().is_some()
@@ -111,7 +111,7 @@ fn violation_script(lattice: &UserLattice, clauses: &[Rule]) -> Option<Script> {
 fn rank_constants(clauses: &[Rule]) -> Option<BTreeMap<Value, usize>> {
     let mut constants = BTreeSet::new();
     for clause in clauses {
-        for part in clause.exprs().flat_map(Expr::subexpressions) {
+        for part in clause.subexpressions() {
             match part {
                 Expr::Constant(value) => {
                     constants.insert(*value);
@@ -120,11 +120,7 @@ fn rank_constants(clauses: &[Rule]) -> Option<BTreeMap<Value, usize>> {
                 Expr::Variable(_) | Expr::Apply(..) => {}
             }
         }
-        for term in clause.positive.iter().flat_map(|atom| &atom.terms) {
-            if let Term::Constant(value) = term {
-                constants.insert(*value);
-            }
-        }
+        constants.extend(clause.positive_terms().filter_map(|term| term.constant()));
     }
     Some(constants.into_iter().zip(0..).collect())
 }
@@ -155,7 +151,7 @@ impl Script {
     /// its instances, so the answers are cached.
     fn is_unsatisfiable(&self) -> bool {
         static CACHE: Mutex<BTreeMap<String, bool>> = Mutex::new(BTreeMap::new());
-        let cache = || CACHE.lock().unwrap_or_else(PoisonError::into_inner);
+        let cache = || lock(&CACHE);
         if let Some(&cached) = cache().get(&self.text) {
             return cached;
         }

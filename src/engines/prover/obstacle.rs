@@ -8,9 +8,7 @@ use crate::translate::{ClauseLiteral, PredicateStructure, predicate_of, translat
 use classifier::cursors::is_bounded;
 use classifier::infinite::CounterExtent;
 use dedalus::program::role_size::FrozenSize;
-use dedalus::program::{
-    Condition, Feature, HeadTerm, Program, Promise, RelationId, Rule, RuleKind,
-};
+use dedalus::program::{Condition, Expr, Feature, Program, Promise, RelationId, Rule, RuleKind};
 use dedalus::source::Span;
 use petgraph::algo::has_path_connecting;
 use petgraph::graphmap::DiGraphMap;
@@ -110,15 +108,13 @@ fn endless_rule(task: ProofTask<'_>, omitted: Option<&str>) -> Option<Span> {
 }
 
 fn computes_values(rule: &Rule) -> bool {
-    let in_head = |term: &HeadTerm| match term {
-        HeadTerm::Expr(expr) => expr.computes(),
-        HeadTerm::Aggregate(_) => true,
-    };
     let in_body = |condition: &Condition| match condition {
         Condition::Bind { value, .. } | Condition::Member { value, .. } => value.computes(),
         Condition::Compare { .. } => false,
     };
-    rule.head.terms.iter().any(in_head) || rule.conditions.iter().any(in_body)
+    rule.head.is_aggregated()
+        || rule.head.exprs().any(Expr::computes)
+        || rule.conditions.iter().any(in_body)
 }
 
 /// Returns the items that the translation leaves out although the goals of a task may depend on

@@ -220,7 +220,7 @@ impl Translator<'_> {
             }
             // Such a fact belongs to a step of a node, whereas the predicate of an observer is
             // about snapshots.
-            Item::Fact(_) | Item::FactWithBody if self.program.relation(relation).observer => {
+            Item::Fact(_) | Item::FactWithBody if self.program.is_observer(relation) => {
                 Err(TranslationError::FactOfObserver)
             }
             Item::Fact(when) => self.add_fact(rule, when),
@@ -237,9 +237,9 @@ impl Translator<'_> {
 
     /// Whether a relation is an observer with a location, and the same in all snapshots.
     fn is_located_static_view(&self, relation: RelationId) -> bool {
-        self.program.relation(relation).observer
+        self.program.is_observer(relation)
             && self.rules.predicates[relation].is_static()
-            && !self.program.environment.unlocated.contains(&relation)
+            && !self.program.is_unlocated(relation)
     }
 
     /// Lets a relation have any facts, because the item at `span` has no translation.
@@ -343,7 +343,7 @@ impl Translator<'_> {
             property.relation == rule.head.relation && property.promise == Some(Promise::Lemma)
         });
         let needs_snapshot = |relation: RelationId| {
-            program.relation(relation).observer
+            program.is_observer(relation)
                 && !program.is_history(relation)
                 && !program.is_built_in(relation)
                 && Some(relation) != program.premises.between

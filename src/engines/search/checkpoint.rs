@@ -19,9 +19,10 @@ pub use format::{CheckpointReader, CheckpointWriter};
 
 use dedalus::files::{self, File};
 use format::{FileBuilder, SealKey, Segment, read_segments};
+use semantics::threads::lock;
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::{Duration, Instant};
 
 /// The pause after a checkpoint is at least this many times as long as it took to write.
@@ -116,7 +117,7 @@ impl Checkpoints {
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.0)
     }
 
     /// Starts the next search, and returns its number.

@@ -353,6 +353,11 @@ impl CoverSearch {
         self.states.len()
     }
 
+    /// Returns the number of states that were covered by the time they were dequeued.
+    pub fn covered(&self) -> usize {
+        (self.states() - self.frontier()).saturating_sub(self.expanded)
+    }
+
     /// The number of stored states that are still queued.
     pub fn frontier(&self) -> usize {
         self.waiting

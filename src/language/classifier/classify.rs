@@ -227,8 +227,8 @@ fn event_reasons(program: &Program) -> Vec<Exclusion> {
 
     let given_at_a_step =
         program.given_in_any_instance().filter(|(_, when)| *when != When::Always).map(|(id, _)| id);
-    let declared_events = RelationId::range(program.relations.len())
-        .filter(|&id| program.relation(id).kind == RelationKind::Event);
+    let declared_events =
+        program.relation_ids().filter(|&id| program.relation(id).kind == RelationKind::Event);
     for relation in given_at_a_step.chain(declared_events) {
         if !has_reason[relation] {
             has_reason[relation] = true;
@@ -250,7 +250,7 @@ fn event_fact_reason(program: &Program, step: u64, copies: &[&InitialFact]) -> E
     };
 
     let mut remedy = format!("give it without `@{step}`, so that it holds at every step");
-    if program.relation(relation).is_edb() {
+    if program.is_edb(relation) {
         let name = &program.relation(relation).name;
         let rule = persistence_rule(program, relation);
         remedy += &format!(
@@ -364,7 +364,7 @@ fn nonmonotonic_reasons(program: &Program, dependencies: &Dependencies) -> Vec<E
             && program.is_helper(relation)
             && dependencies.edges_into(relation).next().is_none();
         let is_allowed = sign == Sign::Positive
-            || program.relation(relation).is_edb()
+            || program.is_edb(relation)
             || program.collects_elements(relation)
             || is_constant_helper;
         if is_allowed || program.is_hidden(head) || quantifiers.contains(&head) {

@@ -43,7 +43,7 @@ pub fn is_bounded(program: &Program, relation: RelationId, omitted: Option<&str>
     let below = reachable(others, |head| deducing(head).flat_map(Rule::reads));
     let is_alone = !below.contains(&relation);
     plant_bug!(omitted, "one relation", is_alone = true);
-    if !is_alone || program.relation(relation).lattice.is_some() {
+    if !is_alone || program.merges(relation) {
         return false;
     }
 

@@ -61,7 +61,7 @@ impl Dependencies {
     /// Builds the graph of all operational rules of `program`, in linear time.
     pub fn of(program: &Program) -> Self {
         let mut graph = DiGraph::with_capacity(program.relations.len(), program.rules.len());
-        for id in RelationId::range(program.relations.len()) {
+        for id in program.relation_ids() {
             graph.add_node(id);
         }
 

@@ -19,8 +19,8 @@ use dedalus::function::Function;
 use dedalus::lattice::Lattice;
 use dedalus::program::rule::{AggregateBehavior, BinaryOperator};
 use dedalus::program::{
-    Atom, Condition, Destination, Expr, HeadTerm, NegatedTerm, Pattern, Program, RelationId, Rule,
-    Term, Value, VariableId,
+    Atom, Condition, Destination, Expr, HeadTerm, Pattern, Program, RelationId, Rule, Term, Value,
+    VariableId,
 };
 
 /// The kinds of value that a column or an expression can have.
@@ -175,7 +175,7 @@ impl<'p> Columns<'p> {
 
     fn of_all_instances(program: &'p Program) -> Self {
         let mut columns = Columns { covers_all_instances: true, ..Columns::from_facts(program) };
-        for id in RelationId::range(program.relations.len()) {
+        for id in program.relation_ids() {
             if program.is_free_input(id) {
                 for (content, &is_integer) in
                     columns.contents[id].iter_mut().zip(&program.integers[id])
@@ -220,7 +220,7 @@ impl<'p> Columns<'p> {
         let mut ends_in_set = vec![false; program.relations.len()];
         for rule in program.rules_and_observers() {
             let head = rule.head.relation;
-            ends_in_set[head] = program.relation(head).lattice.is_none();
+            ends_in_set[head] = !program.merges(head);
         }
 
         for rule in program.rules_and_observers() {
@@ -404,12 +404,7 @@ impl<'p> Columns<'p> {
     }
 
     fn cannot_err(&self, rule: &Rule) -> bool {
-        let mut negated_terms = rule.negative.iter().flat_map(|atom| &atom.terms);
-        let are_negations_safe = negated_terms.all(|term| match term {
-            NegatedTerm::Expr(expr) => self.is_safe(rule, expr),
-            NegatedTerm::Existential(_) => true,
-        });
-        are_negations_safe
+        rule.negated_exprs().all(|expr| self.is_safe(rule, expr))
             && rule.conditions.iter().all(|condition| self.is_condition_safe(rule, condition))
             && self.is_head_safe(rule)
     }

@@ -58,7 +58,7 @@ fn read_beside_state(program: &Program, rule: &Rule, is_stateful: &[bool]) -> Ve
     let positive = rule.positive.iter().map(|atom| atom.relation);
     let negated = rule.negative.iter().map(|atom| atom.relation);
     let mut changing: Vec<RelationId> = positive.filter(|&read| is_stateful[read]).collect();
-    changing.extend(negated.filter(|&read| !program.relation(read).is_edb()));
+    changing.extend(negated.filter(|&read| !program.is_edb(read)));
 
     rule.reads().filter(|read| changing.iter().any(|other| other != read)).collect()
 }

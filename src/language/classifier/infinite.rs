@@ -32,7 +32,7 @@ mod flows;
 
 use crate::cursors;
 use crate::dependency::Dependencies;
-use crate::ranges::{Ranges, mirrored};
+use crate::ranges::Ranges;
 use crate::recurrence::Recurrence;
 use cycles::FlowCycles;
 use dedalus::diagnostic::{Diagnostic, codes};
@@ -260,7 +260,7 @@ fn one_way_counting_rules(rules: &[Rule], cycles: &FlowCycles<'_>) -> BTreeSet<C
     for (component, edge) in cycles.edges() {
         let &Flow { rule, over_time, .. } = edge.weight();
         if over_time == Growth::Always && is_temporal[component] {
-            let counts_up = !rules[rule].exprs().flat_map(Expr::subexpressions).any(subtracts);
+            let counts_up = !rules[rule].subexpressions().any(subtracts);
             counting_rules.insert(CountingRule { rule, component, counts_up });
             directions.insert((rules[rule].head.relation, component, counts_up));
         }
@@ -301,7 +301,7 @@ impl CountingRule {
             let is_symbol = matches!(limit, Expr::Constant(value) if value.integer().is_none());
             is_counted && is_approached && !is_symbol && ranges.is_finite_expr(limit)
         };
-        stops(left, *comparator, right) || stops(right, mirrored(*comparator), left)
+        stops(left, *comparator, right) || stops(right, comparator.mirrored(), left)
     }
 }
 

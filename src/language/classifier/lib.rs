@@ -53,6 +53,7 @@ pub use theorem::Theorem;
 use dedalus::diagnostic::Diagnostic;
 use dedalus::program::Program;
 use dedalus::program::role_size::FrozenSize;
+use dedalus::source::Span;
 use std::sync::Arc;
 
 /// The results of all analyses.
@@ -123,6 +124,11 @@ pub fn analyze(program: &Program) -> Analysis {
 }
 
 impl Analysis {
+    /// Returns where the points of order are written.
+    pub fn spans_of_points(&self) -> Vec<Span> {
+        self.points_of_order.iter().map(|point| point.span).collect()
+    }
+
     /// Adds the result of `Model::lower_for_any_size`. A theorem
     /// about that program also covers this one, which is one of its instances.
     #[must_use]

@@ -18,7 +18,7 @@ use crate::classify::{persistence_rule, quantifiers};
 use crate::dependency::{Dependencies, Sign};
 use crate::idempotence::can_be_kept;
 use crate::persistence;
-use dedalus::program::{HelperKind, Program, RelationId, Rule, RuleId, RuleKind, Term};
+use dedalus::program::{BodyAtom, HelperKind, Program, RelationId, Rule, RuleId, RuleKind, Term};
 use dedalus::source::Span;
 use itertools::Itertools;
 use std::collections::BTreeMap;
@@ -156,12 +156,7 @@ pub fn written_meetings<'m>(program: &Program, meetings: &'m [Meeting]) -> Vec<&
 
 /// Returns for each relation whether it depends on messages. Indexed by [`RelationId`].
 pub fn asynchronous(program: &Program, dependencies: &Dependencies) -> Vec<bool> {
-    let heads = program
-        .rules
-        .iter()
-        .filter(|rule| rule.kind == RuleKind::Async)
-        .map(|rule| rule.head.relation);
-    dependencies.depending_on(heads)
+    dependencies.depending_on(program.async_heads())
 }
 
 /// Returns all unguarded meetings, sorted by rule and kind. The time is linear in the size of the
@@ -204,9 +199,7 @@ impl<'a> MeetingFinder<'a> {
         let transient_feeds = channels(program, dependencies, |relation| !persisted[relation]);
         // These relations carry the effect of a message to the next step without being persisted.
         let mutable_state = program
-            .rules
-            .iter()
-            .filter(|rule| rule.kind == RuleKind::Inductive)
+            .rules_of_kind(RuleKind::Inductive)
             .map(|rule| rule.head.relation)
             .filter(|&relation| !transient_feeds[relation].is_empty());
 
@@ -222,11 +215,9 @@ impl<'a> MeetingFinder<'a> {
     }
 
     fn meetings_in(&self, id: RuleId, rule: &Rule) -> Vec<Meeting> {
-        let positive = rule.positive.iter().map(|atom| (atom.relation, atom.span));
-        let negative = rule.negative.iter().map(|atom| (atom.relation, atom.span));
         let mut transient: Vec<Literal> = Vec::new();
         let mut growing: Vec<Literal> = Vec::new();
-        for (index, (relation, span)) in positive.chain(negative).enumerate() {
+        for (index, BodyAtom { relation, span, .. }) in rule.atoms().enumerate() {
             let literal = Literal { relation, span, index };
             if !self.transient_feeds[relation].is_empty() {
                 transient.push(literal);
@@ -341,10 +332,7 @@ impl<'a> MeetingFinder<'a> {
 
 /// Returns the distinct relations of some literals, sorted.
 fn distinct(literals: &[Literal]) -> impl Iterator<Item = RelationId> {
-    let mut relations: Vec<RelationId> = literals.iter().map(|literal| literal.relation).collect();
-    relations.sort_unstable();
-    relations.dedup();
-    relations.into_iter()
+    literals.iter().map(|literal| literal.relation).sorted_unstable().dedup()
 }
 
 /// Whether all these literals of one relation are copies of the same positive atom, so that they

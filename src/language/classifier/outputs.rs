@@ -47,7 +47,7 @@ pub fn confluent_outputs(program: &Program, analysis: &Analysis) -> Vec<Relation
 
     let computed = program.premises.initial.iter().map(|rule| rule.head.relation);
     let needs_computed_facts =
-        dependencies.depending_on(computed.filter(|&id| !program.relation(id).is_edb()));
+        dependencies.depending_on(computed.filter(|&id| !program.is_edb(id)));
     let mut outputs = program.outputs.clone();
     outputs.retain(|&output| polarity.standing(output).settles() && !needs_computed_facts[output]);
     outputs

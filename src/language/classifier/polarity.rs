@@ -344,8 +344,7 @@ fn has_unsupported_merging(program: &Program, counters: &[Counter]) -> bool {
     };
     let mut expressions =
         program.rules.iter().flat_map(|rule| rule.exprs()).flat_map(Expr::subexpressions);
-    let lattices: Vec<&Lattice> =
-        program.relations.iter().filter_map(|relation| relation.lattice.as_ref()).collect();
+    let lattices: Vec<&Lattice> = program.lattices().collect();
 
     let may_grow_forever = !counters.is_empty() && !lattices.is_empty();
     let has_unproved_join = lattices.iter().any(|lattice| !lattice.is_proved());
@@ -447,10 +446,7 @@ impl Polarity {
     /// The lemma does not cover synchronous rounds. So the result is false if rules join across
     /// nodes or name a round.
     pub fn is_valid(&self, program: &Program) -> bool {
-        let names_no_round = program.rules.iter().all(|rule| {
-            rule.positive.iter().all(|atom| atom.time.is_none())
-                && rule.negative.iter().all(|atom| atom.time.is_none())
-        });
+        let names_no_round = program.rules.iter().all(|rule| !rule.names_round());
         !self.has_infinite_step
             && !self.has_unsupported_merging
             && program.synchronous.is_empty()

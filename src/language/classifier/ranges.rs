@@ -51,7 +51,7 @@ impl Ranges {
 
         // Arithmetic fails on all other values. A pattern may reject a value before it evaluates
         // its expressions, but then the rule derives nothing.
-        for operand in rule.exprs().flat_map(Expr::subexpressions).flat_map(operands) {
+        for operand in rule.subexpressions().flat_map(operands) {
             if let Expr::Variable(variable) = operand {
                 ranges.integer[*variable] = true;
             }
@@ -60,7 +60,7 @@ impl Ranges {
         if let Some(Term::Variable(location)) = rule.location {
             ranges.mark_finite(location);
         }
-        for atom in rule.positive.iter().filter(|atom| program.relation(atom.relation).is_edb()) {
+        for atom in rule.positive.iter().filter(|atom| program.is_edb(atom.relation)) {
             for term in &atom.terms {
                 if let Term::Variable(variable) = term {
                     ranges.mark_finite(*variable);
@@ -75,7 +75,7 @@ impl Ranges {
         for condition in &rule.conditions {
             if let Condition::Compare { comparator, left, right, checked, .. } = condition {
                 ranges.record_bound(left, *comparator, right, *checked);
-                ranges.record_bound(right, mirrored(*comparator), left, *checked);
+                ranges.record_bound(right, comparator.mirrored(), left, *checked);
             }
         }
         ranges
@@ -218,17 +218,6 @@ fn operands(expr: &Expr) -> Vec<&Expr> {
         Expr::Negate(operand) => vec![operand],
         Expr::Binary(_, left, right) => vec![left, right],
         Expr::Constant(_) | Expr::Variable(_) | Expr::Apply(..) => Vec::new(),
-    }
-}
-
-/// Returns the comparator for the same comparison with its sides exchanged.
-pub(crate) fn mirrored(comparator: Comparator) -> Comparator {
-    match comparator {
-        Comparator::Lt => Comparator::Gt,
-        Comparator::Le => Comparator::Ge,
-        Comparator::Gt => Comparator::Lt,
-        Comparator::Ge => Comparator::Le,
-        same @ (Comparator::Eq | Comparator::Ne) => same,
     }
 }
 

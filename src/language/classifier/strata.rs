@@ -15,7 +15,7 @@ pub fn by_stratum(program: &Program) -> Vec<Vec<RelationId>> {
 pub fn group(program: &Program, stratum_of: &[usize]) -> Vec<Vec<RelationId>> {
     let mut strata: BTreeMap<usize, Vec<RelationId>> = BTreeMap::new();
     for (id, &stratum) in RelationId::enumerate(stratum_of) {
-        if !program.relation(id).observer && !program.is_helper(id) {
+        if !program.is_observer(id) && !program.is_helper(id) {
             strata.entry(stratum).or_default().push(id);
         }
     }

@@ -46,6 +46,7 @@ pub mod unsupported;
 mod visibility;
 
 use crate::diagnostic::{Diagnostic, codes};
+use crate::lattice::Lattice;
 use crate::source::Span;
 pub use origin::{
     CheckPart, ComprehensionPart, HelperKind, RelationOrigin, RuleOrigin, RulePart, TableUpdate,
@@ -64,8 +65,8 @@ pub use premises::{Hint, HintKind, Premise, Premises, WrittenFact};
 pub use property::{Convergence, Key, Promise, Property, PropertyKind, ReplicaDifference};
 pub use relation::{Relation, RelationId, RelationKind};
 pub use rule::{
-    Aggregate, Atom, Comparator, Condition, Destination, Expr, Head, HeadTerm, NegatedAtom,
-    NegatedTerm, Pattern, Rule, RuleId, RuleKind, Term, VariableId,
+    Aggregate, Atom, BodyAtom, Comparator, Condition, Destination, Expr, Head, HeadTerm,
+    NegatedAtom, NegatedTerm, Pattern, Rule, RuleId, RuleKind, Term, VariableId,
 };
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -195,6 +196,46 @@ impl Program {
         &self.relations[id]
     }
 
+    /// Iterates over the identifiers of all relations in order.
+    pub fn relation_ids(&self) -> impl DoubleEndedIterator<Item = RelationId> + Clone + use<> {
+        RelationId::range(self.relations.len())
+    }
+
+    /// Returns whether the last column of a relation merges its values.
+    pub fn merges(&self, id: RelationId) -> bool {
+        self.relation(id).lattice.is_some()
+    }
+
+    /// Returns [`Relation::is_edb`] of a relation.
+    pub fn is_edb(&self, id: RelationId) -> bool {
+        self.relation(id).is_edb()
+    }
+
+    /// Returns [`Relation::observer`] of a relation.
+    pub fn is_observer(&self, id: RelationId) -> bool {
+        self.relation(id).observer
+    }
+
+    /// Iterates over the facts that the program gives to a relation.
+    pub fn facts_of(&self, id: RelationId) -> impl Iterator<Item = &InitialFact> {
+        self.facts.iter().filter(move |given| given.fact.relation == id)
+    }
+
+    /// Iterates over those [`Self::rules`] that have this kind.
+    pub fn rules_of_kind(&self, kind: RuleKind) -> impl Iterator<Item = &Rule> + Clone {
+        self.rules.iter().filter(move |rule| rule.kind == kind)
+    }
+
+    /// Iterates over those [`Self::rules`] whose head holds in a later step.
+    pub fn temporal_rules(&self) -> impl Iterator<Item = &Rule> {
+        self.rules.iter().filter(|rule| rule.kind != RuleKind::Deductive)
+    }
+
+    /// Iterates over the relation of each `@async` head.
+    pub fn async_heads(&self) -> impl Iterator<Item = RelationId> {
+        self.rules_of_kind(RuleKind::Async).map(|rule| rule.head.relation)
+    }
+
     /// Returns the error with which `command`, which asks about all instances, rejects a program
     /// that has [`Program::computed_facts`] or [reads the size](Self::first_frozen_size) of a role.
     pub fn depends_on_instance_error(&self, command: &str) -> Option<Diagnostic> {
@@ -233,7 +274,17 @@ impl Program {
 
     /// Returns whether a column of some relation merges.
     pub fn has_lattice_columns(&self) -> bool {
-        self.relations.iter().any(|relation| relation.lattice.is_some())
+        self.lattices().next().is_some()
+    }
+
+    /// Iterates over the lattice of each column that merges.
+    pub fn lattices(&self) -> impl Iterator<Item = &Lattice> {
+        self.relations.iter().filter_map(|relation| relation.lattice.as_ref())
+    }
+
+    /// Returns whether the evaluation of an observer rule [can fail](Rule::can_err).
+    pub fn can_observers_err(&self) -> bool {
+        self.observers.iter().any(|rule| rule.can_err)
     }
 
     /// Returns where the program first has a column that merges, a tuple, a set or a map.

@@ -70,6 +70,11 @@ impl ScheduledStep {
         ScheduledStep { node, deliver, input: None, faults: Vec::new(), waiting_loops: Vec::new() }
     }
 
+    /// Returns whether the node restarts at the end of the step.
+    pub fn restarts(&self) -> bool {
+        self.faults.contains(&Fault::Restart)
+    }
+
     /// Returns the step with this input instead of its own.
     pub fn with_input(self, input: Option<Fact>) -> Self {
         ScheduledStep { input, ..self }
@@ -101,6 +106,11 @@ pub struct Schedule {
 }
 
 impl Schedule {
+    /// Creates the schedule of a finite run.
+    pub fn without_loop(stem: Vec<ScheduledStep>) -> Self {
+        Schedule { stem, cycle: Vec::new() }
+    }
+
     /// Iterates over the steps before the loop and then over the steps of the loop.
     pub fn steps(&self) -> impl Iterator<Item = &ScheduledStep> {
         self.stem.iter().chain(&self.cycle)

@@ -345,10 +345,7 @@ pub struct Symbols {
 impl Symbols {
     /// Creates a table from names. Duplicates are merged.
     pub fn new(names: impl IntoIterator<Item = String>) -> Self {
-        let mut names: Vec<String> = names.into_iter().collect();
-        names.sort_unstable();
-        names.dedup();
-        Symbols { names }
+        Symbols { names: names.into_iter().sorted_unstable().dedup().collect() }
     }
 
     /// Finds a symbol by name.

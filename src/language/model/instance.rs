@@ -19,7 +19,7 @@ use syntax::visit::{change, read};
 
 /// A network, and the facts of a model in it. These include the facts of derived relations, which
 /// all instances share unless they have a body.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Default)]
 pub struct Instance {
     /// The `nodes` declarations, each with its position.
     pub(crate) networks: Vec<(Vec<Term>, Span)>,
@@ -61,17 +61,7 @@ pub(crate) struct Fact {
 
 impl Instance {
     pub(crate) fn new(definitions: &ConstDefinitions) -> Self {
-        Instance {
-            networks: Vec::new(),
-            facts: Vec::new(),
-            deferred: Vec::new(),
-            values: BTreeMap::new(),
-            sizes: definitions.sizes.clone(),
-            replaces_inputs: false,
-            kept_inputs: BTreeSet::new(),
-            lacks_facts: false,
-            diagnostics: Vec::new(),
-        }
+        Instance { sizes: definitions.sizes.clone(), ..Instance::default() }
     }
 
     /// Returns the valuation in which the constants have their stand-ins, and all facts are given.

@@ -134,14 +134,11 @@ impl Printer<'_> {
     }
 
     fn is_input(&self, relation: RelationId) -> bool {
-        self.model.plain.number(relation).is_some_and(|id| self.program.relation(id).is_edb())
+        self.model.plain.number(relation).is_some_and(|id| self.program.is_edb(id))
     }
 
     fn is_unlocated(&self, relation: RelationId) -> bool {
-        self.model
-            .plain
-            .number(relation)
-            .is_some_and(|id| self.program.environment.unlocated.contains(&id))
+        self.model.plain.number(relation).is_some_and(|id| self.program.is_unlocated(id))
     }
 
     fn promise(&self, promise: &Promise) -> Declaration {

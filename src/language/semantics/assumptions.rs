@@ -5,7 +5,7 @@ use crate::eval::naive::Naive;
 use crate::eval::{EvalError, LocalStep as _};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::{
-    Fact, HeadTerm, NodeId, Premise, Program, RelationId, Rule, Spelling, Term, Value, When,
+    Fact, NodeId, Premise, Program, RelationId, Rule, Spelling, Term, Value, When,
 };
 use dedalus::source::Span;
 use std::collections::BTreeSet;
@@ -141,13 +141,7 @@ fn show_match(program: &Program, rule: &Rule, values: &[Value]) -> String {
 fn value_in_head(rule: &Rule, head_values: &[Value], term: Term) -> Option<Value> {
     match term {
         Term::Constant(value) => Some(value),
-        Term::Variable(variable) => {
-            let column = rule.head.terms.iter().position(|column| match column {
-                HeadTerm::Expr(expr) => expr.variables().eq([variable]),
-                HeadTerm::Aggregate(_) => false,
-            })?;
-            Some(head_values[column])
-        }
+        Term::Variable(variable) => Some(head_values[rule.head.column_with_only(variable)?]),
         Term::Anonymous => None,
     }
 }

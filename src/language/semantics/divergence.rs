@@ -101,7 +101,7 @@ impl LassoRun {
     pub fn inputs(&self, program: &Program) -> Vec<LocatedFact> {
         let with_input = self.records.iter().filter(|record| record.input.is_some());
         let stem = with_input.map(|record| record.scheduled()).collect();
-        Schedule { stem, cycle: Vec::new() }.inputs(program)
+        Schedule::without_loop(stem).inputs(program)
     }
 
     /// Returns whether some step of the run has a fault.

@@ -26,7 +26,7 @@
 use crate::StepRecord;
 use crate::eval::naive::Naive;
 use crate::eval::{EvalError, LocalStep as _};
-use dedalus::program::{Fact, Fault, LocatedFact, NodeId, Program, RelationId};
+use dedalus::program::{Fact, LocatedFact, NodeId, Program, RelationId};
 use dedalus::source::Span;
 use std::collections::BTreeSet;
 
@@ -191,11 +191,11 @@ impl LoggedStep {
         }
 
         // Inputs that merge occur in the step only as their join.
-        let merges = |fact: &Fact| program.relation(fact.relation).lattice.is_some();
+        let merges = |fact: &Fact| program.merges(fact.relation);
         let has_inputs =
             self.input.iter().all(|fact| record.derived.contains(fact) || merges(fact));
         let has_ending = match self.ending {
-            Some(LoggedFault::Restart) => record.faults.contains(&Fault::Restart),
+            Some(LoggedFault::Restart) => record.restarts(),
             Some(LoggedFault::Crash) => record.crashes(),
             None => true,
         };

@@ -18,9 +18,7 @@ use crate::eval::{EvalError, LocalStep, StepResult};
 use crate::rounds::global::{RoundProgram, SINGLE_NODE};
 use crate::rounds::specification::{CrashMode, FaultSet, Specification};
 pub use crate::snapshot::located;
-use dedalus::program::{
-    Fact, NodeId, Program, Property, PropertyKind, RelationId, RuleId, Value, When,
-};
+use dedalus::program::{Fact, NodeId, Program, Property, RelationId, RuleId, Value, When};
 use dedalus::source::Span;
 use std::collections::BTreeSet;
 
@@ -186,11 +184,7 @@ impl RoundSimulation<'_> {
         }
         input.retain(|fact| self.node_of(fact).is_none_or(|node| self.takes_step(node, time)));
 
-        for node in program.node_ids() {
-            let status = if self.takes_step(node, time) { global.stepping } else { global.stopped };
-            input.insert(unary_fact(status, program.node_value(node)));
-            input.insert(unary_fact(global.network, program.node_value(node)));
-        }
+        input.extend(status_facts(program, global, |node| self.takes_step(node, time)));
         input.extend(crash_facts(program, global.crash_in_rounds, self.faults));
         input.extend(earlier_round_facts(program, global, time, &self.rounds, &self.observed));
         input
@@ -213,10 +207,7 @@ impl RoundSimulation<'_> {
 
         input.extend(crash_facts(program, global.crash, self.faults));
         input.extend(earlier_round_facts(program, global, now, &self.rounds, &self.observed));
-        for &node in &program.nodes {
-            input.insert(unary_fact(global.stepping, node));
-            input.insert(unary_fact(global.network, node));
-        }
+        input.extend(status_facts(program, global, |_| true));
         Ok(self.evaluate(global.observing(now), &input, now, RoundProgram::observer_span)?.derived)
     }
 
@@ -244,8 +235,7 @@ impl RoundSimulation<'_> {
     /// Returns the first invariant that a finished round violates.
     fn violation(&self, round: u64) -> Option<RoundViolation> {
         let index = round as usize - 1;
-        let properties = self.program.properties.iter();
-        properties.filter(|property| property.kind == PropertyKind::Never).find_map(|&property| {
+        self.program.invariants().find_map(|&property| {
             let mut facts = self.rounds[index].derived.iter().chain(&self.observed[index]);
             let fact = facts.find(|fact| fact.relation == property.relation)?.clone();
             Some(RoundViolation { property, round, fact })
@@ -306,9 +296,19 @@ pub fn crash_facts(
     facts
 }
 
-/// Returns a fact with one column.
-pub fn unary_fact(relation: RelationId, value: Value) -> Fact {
-    Fact { relation, values: [value].into() }
+/// Returns the facts that put each node into the network, and say whether it takes a step.
+pub fn status_facts(
+    program: &Program,
+    global: &RoundProgram,
+    takes_step: impl Fn(NodeId) -> bool,
+) -> BTreeSet<Fact> {
+    let mut facts = BTreeSet::new();
+    for node in program.node_ids() {
+        let status = if takes_step(node) { global.stepping } else { global.stopped };
+        facts.insert(Fact::unary(status, program.node_value(node)));
+        facts.insert(Fact::unary(global.network, program.node_value(node)));
+    }
+    facts
 }
 
 /// Returns the facts of earlier rounds that rules read by round number. For observer relations,
@@ -323,7 +323,7 @@ pub fn earlier_round_facts(
     let mut facts = BTreeSet::new();
     for (relation, time, copy) in global.copies().filter(|&(_, time, _)| (1..now).contains(&time)) {
         let index = time as usize - 1;
-        let observer = program.relation(relation).observer;
+        let observer = program.is_observer(relation);
         let held = if observer {
             observed.get(index)
         } else {

@@ -97,6 +97,11 @@ impl StepRecord {
     pub fn crashes(&self) -> bool {
         self.faults.iter().any(Fault::is_crash)
     }
+
+    /// Returns whether the node restarts at the end of the step.
+    pub fn restarts(&self) -> bool {
+        self.faults.contains(&Fault::Restart)
+    }
 }
 
 /// The reason why a step cannot be taken. The simulation then stays as it was.
@@ -392,7 +397,7 @@ impl<'p> Simulation<'p> {
             }
         }
 
-        let restarts = step.faults.contains(&Fault::Restart);
+        let restarts = step.restarts();
         let mut carried = next;
         if restarts {
             carried = carried.filtered(|fact| self.program.is_durable(fact.relation));
@@ -482,7 +487,7 @@ impl<'p> Simulation<'p> {
 
     fn update_node(&mut self, record: &StepRecord) {
         let node = record.node;
-        let restarts = record.faults.contains(&Fault::Restart);
+        let restarts = record.restarts();
 
         // Snapshots look back only one step, so the older states can go.
         let previous = std::mem::take(&mut self.nodes[node]);

@@ -146,7 +146,7 @@ impl Snapshot<'_> {
         if let Some(relation) = program.environment.crashed {
             for (&node, &has_crashed) in program.nodes.iter().zip(&self.crashed) {
                 if has_crashed {
-                    facts.insert(Fact { relation, values: [node].into() });
+                    facts.insert(Fact::unary(relation, node));
                 }
             }
         }

@@ -62,8 +62,7 @@ pub fn failing_step_in(
         Err(step) if matches!(step.why, StepError::Eval(_) | StepError::Observe(_)) => Some(step),
         Err(_) => None,
         Ok(records) => {
-            for property in program.properties.iter().filter(|property| program.is_global(property))
-            {
+            for property in program.global_properties() {
                 if let Err(step) =
                     facts_in_snapshot(simulation, property, records.last(), records.len())
                 {
@@ -126,7 +125,7 @@ pub fn violating_part_in(
         last = Some(take_step(simulation, step, prefix.len())?);
         prefix.push(step);
     }
-    Ok(Some(Schedule { stem: prefix.into_iter().cloned().collect(), cycle: Vec::new() }))
+    Ok(Some(Schedule::without_loop(prefix.into_iter().cloned().collect())))
 }
 
 /// Whether the relation of a `never` property has a fact after `steps` steps, which end with
@@ -160,7 +159,7 @@ pub fn check_violation_in(
     simulation.reset();
     let program = simulation.program();
     let records = take_steps(simulation, schedule.stem.iter(), 0)?;
-    let facts: Vec<String> = if program.relation(property.relation).observer {
+    let facts: Vec<String> = if program.is_observer(property.relation) {
         facts_in_snapshot(simulation, property, records.last(), records.len())?.unwrap_or_default()
     } else if let Some(last) = records.last() {
         let forbidden = last.derived.iter().filter(|fact| fact.relation == property.relation);

@@ -591,6 +591,25 @@ pub enum Comparator {
     Ge,
 }
 
+impl Comparator {
+    /// Returns whether it is `<`, `<=`, `>` or `>=`.
+    pub fn is_ordering(self) -> bool {
+        !matches!(self, Comparator::Eq | Comparator::Ne)
+    }
+
+    /// Returns the comparator for the same comparison with its sides exchanged.
+    #[must_use]
+    pub fn mirrored(self) -> Comparator {
+        match self {
+            Comparator::Lt => Comparator::Gt,
+            Comparator::Le => Comparator::Ge,
+            Comparator::Gt => Comparator::Lt,
+            Comparator::Ge => Comparator::Le,
+            Comparator::Eq | Comparator::Ne => self,
+        }
+    }
+}
+
 /// The suffix of an atom.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Time {
@@ -671,6 +690,11 @@ impl Argument {
     /// Returns the name of the variable, if the argument is one.
     pub fn as_variable(&self) -> Option<&str> {
         self.as_term()?.variable()
+    }
+
+    /// Returns its expression, unless it is an aggregate.
+    pub fn as_expr(&self) -> Option<&Expr> {
+        if let Argument::Expr(expr) = self { Some(expr) } else { None }
     }
 
     /// Returns its position in the source.

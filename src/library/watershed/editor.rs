@@ -86,8 +86,7 @@ fn describe_relation(
 ) -> String {
     let columns = describe_columns(program, kinds, id);
     let kind = describe_kind(program, id);
-    let location =
-        if program.environment.unlocated.contains(&id) { "no location" } else { "the location" };
+    let location = if program.is_unlocated(id) { "no location" } else { "the location" };
 
     let mut text = format!("**Columns:** {columns} and {location}  \n**Kind:** {kind}");
     if program.is_event(id) {
@@ -133,9 +132,9 @@ fn describe_kind(program: &Program, id: RelationId) -> &'static str {
         "a timer"
     } else if program.may_rules().any(|rule| rule.relation == id) {
         "an input that may occur"
-    } else if program.environment.inputs.iter().any(|rule| rule.relation == id) {
+    } else if program.takes_input(id) {
         "a step that must be taken"
-    } else if program.environment.unlocated.contains(&id) {
+    } else if program.is_unlocated(id) {
         "an observer relation about the whole network"
     } else if relation.observer {
         "an observer relation, which reads all nodes"

@@ -32,6 +32,7 @@ use questions::limits::QuestionLimits;
 use questions::load::LoadedProgram;
 use questions::report::Exit;
 use questions::{Error, Settings};
+use semantics::threads::lock;
 use std::sync::{Arc, MutexGuard};
 use std::time::Instant;
 use verify::Goal;
@@ -185,7 +186,7 @@ impl Session {
     }
 
     pub(crate) fn state(&self) -> MutexGuard<'_, State> {
-        interim::lock(&self.shared.state)
+        lock(&self.shared.state)
     }
 }
 

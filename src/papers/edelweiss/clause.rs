@@ -7,7 +7,7 @@
 use dedalus::program::{RuleKind, Spelling};
 use model::tree::visit::Visit;
 use questions::rewrite::names::fresh_name;
-use syntax::ast::{self, Argument, Comparator, Expr, ExprKind, LiteralKind, TermKind, Time};
+use syntax::ast::{self, Argument, Expr, ExprKind, LiteralKind, TermKind, Time};
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -262,8 +262,7 @@ impl TextLiteral {
             LiteralKind::Negative(atom) => TextLiteral::Negative(read(atom)),
             LiteralKind::Comparison(left, comparator, right) => {
                 let is_term = |expr: &Expr| matches!(expr.kind, ExprKind::Term(_));
-                let tests_equality = matches!(comparator, Comparator::Eq | Comparator::Ne);
-                let is_infallible = tests_equality && is_term(left) && is_term(right);
+                let is_infallible = !comparator.is_ordering() && is_term(left) && is_term(right);
                 TextLiteral::Filter(TextFilter { can_fail: !is_infallible, ..filter(left, right) })
             }
             LiteralKind::Member(left, right) | LiteralKind::NonMember(left, right) => {

@@ -7,7 +7,7 @@ use crate::select::Auxiliary;
 use crate::storage::StorageUse;
 use crate::view::{KeptRelation, ReclaimCase};
 use dedalus::program::{Program, Property, RuleKind};
-use questions::json::{SpanObject, instance_assumptions, nodes};
+use questions::json::{SpanObject, instance_assumptions};
 use schemars::JsonSchema;
 use serde::Serialize;
 use std::collections::BTreeMap;
@@ -157,7 +157,7 @@ impl ReclaimObject {
             program: case.files.to_vec(),
             verdict: answer.verdict(),
             basis: answer.bound.map(|bound| format!("bound:{bound}")),
-            nodes: nodes(case.program),
+            nodes: case.program.node_names(),
             outputs: compared_relations(case.program, &written.relations),
             assumptions: instance_assumptions(case.program, case.sources),
             text: answer.text(),

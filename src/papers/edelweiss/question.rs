@@ -406,7 +406,7 @@ struct Side<'p> {
 impl<'p> Side<'p> {
     fn new(items: Vec<Item>, program: &'p Program, compared: Vec<String>) -> Self {
         let is_observer = |atom: &Atom| {
-            program.relation_named(&atom.name.text).is_some_and(|id| program.relation(id).observer)
+            program.relation_named(&atom.name.text).is_some_and(|id| program.is_observer(id))
         };
         let is_claim = |item: &Item| match &item.kind {
             // An observer rule that nothing reads is an error.
@@ -644,7 +644,7 @@ fn compare_restarts(
         let comparison = fault.compare(program, &rewritten, &budget, options);
         (node, comparison)
     };
-    program.node_ids().map(|node| compare(program.show_node(node).to_string())).collect()
+    program.node_names().into_iter().map(compare).collect()
 }
 
 /// Returns a property for which short searches of the two programs disagree. The outcomes say
@@ -677,8 +677,7 @@ fn changed_property(
     if let Some(relation) = questions::rewrite::relocated_relation(program, &rewritten) {
         return Some(relation.to_string());
     }
-    let mut stated = program.properties.iter().filter(|property| property.promise.is_none());
-    let changed = stated.find(|property| {
+    let changed = program.stated_properties().find(|property| {
         let key = key_of(program, property);
         holds(program, &key).zip(holds(&rewritten, &key)).is_some_and(|(old, new)| old != new)
     })?;

@@ -95,7 +95,7 @@ impl ReceiptFinder<'_> {
         // The values that one step sends are joined, whereas acknowledged messages travel one by
         // one.
         let id = self.program.relation_named(&message.relation);
-        let merges = id.is_some_and(|id| self.program.relation(id).lattice.is_some());
+        let merges = id.is_some_and(|id| self.program.merges(id));
         if !are_columns_bound || merges || !self.is_remembered(&message.relation) {
             return Receipt::SentForever;
         }

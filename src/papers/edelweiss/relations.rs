@@ -349,7 +349,7 @@ impl RelationTable {
 
         let mut observed: BTreeSet<String> =
             read_by_premises(program).into_iter().map(name).collect();
-        for id in (0..program.relations.len() as u32).map(RelationId) {
+        for id in program.relation_ids() {
             if is_specification(program, id) {
                 for clause in self.definitions(&name(id)) {
                     observed.extend(clause.atoms().map(|atom| atom.relation.clone()));

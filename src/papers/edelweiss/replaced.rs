@@ -110,9 +110,7 @@ impl<'a> VersionedLogs<'a> {
     /// integers, and means something else for a value of a lattice.
     fn are_comparable(&self, program: &Program) -> bool {
         let merges = |atom: &TextAtom| {
-            program
-                .relation_named(&atom.relation)
-                .is_some_and(|id| program.relation(id).lattice.is_some())
+            program.relation_named(&atom.relation).is_some_and(|id| program.merges(id))
         };
         let mut readers =
             self.rules().filter(|rule| rule.atoms().any(|atom| self.stamp(atom).is_some()));
@@ -178,8 +176,7 @@ impl<'a> VersionedLogs<'a> {
 
     fn can_have_layout(&self, program: &Program, name: &str) -> bool {
         let Some(id) = program.relation_named(name) else { return false };
-        program.relation(id).lattice.is_none()
-            && !self.relations.definitions(name).any(|rule| rule.is_aggregated)
+        !program.merges(id) && !self.relations.definitions(name).any(|rule| rule.is_aggregated)
     }
 
     /// Returns the stamps of the atoms of a rule. For a stamp `K, T` and a comparison `U > T` or

@@ -68,8 +68,7 @@ pub fn measure_storage(
         let known = relations.all.get(&program.relation(*relation).name);
         known.is_some_and(|known| known.is_stored) && !program.outputs.contains(relation)
     };
-    let stored: Vec<RelationId> =
-        (0..program.relations.len() as u32).map(RelationId).filter(is_stored).collect();
+    let stored: Vec<RelationId> = program.relation_ids().filter(is_stored).collect();
 
     measure_all_states(program, &stored, budget).or_else(|| {
         tracing::info!("measuring storage in simulated runs, because the search did not finish");

@@ -251,7 +251,7 @@ pub fn headline(case: &ReclaimCase<'_>) -> Headline {
             let broken: Vec<String> = answer
                 .broken
                 .iter()
-                .map(|violation| format!("`{}`", case.program.show_property(&violation.property)))
+                .map(|violation| case.program.quote_property(&violation.property))
                 .collect();
             let mut steps = answer.broken.iter().flat_map(|violation| violation.schedule.steps());
             let when =

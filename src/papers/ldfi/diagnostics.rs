@@ -4,7 +4,7 @@ use crate::codes;
 use crate::judge::Tuple;
 use crate::{FailedRun, FaultsAnswer, view};
 use dedalus::diagnostic::Diagnostic;
-use dedalus::program::{Destination, Expr, HeadTerm, NegatedTerm, Program, Spelling, Term, Value};
+use dedalus::program::{Destination, Expr, Program, Spelling, Value};
 use questions::error::rule_failure;
 use semantics::eval::EvalError;
 use std::collections::BTreeSet;
@@ -37,21 +37,10 @@ fn mentioned_values(program: &Program) -> BTreeSet<Value> {
     }
 
     for rule in program.rules.iter().chain(&program.synchronous).chain(&program.observers) {
-        for term in rule.positive.iter().flat_map(|atom| &atom.terms).chain(&rule.location) {
-            if let Term::Constant(value) = term {
-                values.insert(*value);
-            }
-        }
-        for term in rule.negative.iter().flat_map(|atom| &atom.terms) {
-            if let NegatedTerm::Expr(Expr::Constant(value)) = term {
-                values.insert(*value);
-            }
-        }
-        for term in &rule.head.terms {
-            if let HeadTerm::Expr(Expr::Constant(value)) = term {
-                values.insert(*value);
-            }
-        }
+        let terms = rule.positive_terms().chain(&rule.location);
+        values.extend(terms.filter_map(|term| term.constant()));
+        let exprs = rule.negated_exprs().chain(rule.head.exprs());
+        values.extend(exprs.filter_map(|expr| expr.to_term().constant()));
         if let Destination::At(Expr::Constant(value)) = &rule.head.destination {
             values.insert(*value);
         }

@@ -140,7 +140,7 @@ impl FaultsObject {
                 _ => "searched".to_string(),
             },
             reason: crate::view::headline(program, question, answer).meaning,
-            nodes: questions::json::nodes(program),
+            nodes: program.node_names(),
             specification: SpecificationObject {
                 eot: specification.eot,
                 eff: specification.eff,

@@ -1,6 +1,7 @@
 //! Decides whether a run is good or bad (semantics §5). In a good run, each tuple of `pre` is also
 //! in `post` after the last round, and no round violates an invariant.
 
+use crate::keywords::BadRun;
 use dedalus::program::{Program, RelationId, Value};
 use semantics::rounds::SynchronousRun;
 use std::collections::BTreeSet;
@@ -22,10 +23,7 @@ pub enum VerdictRule {
 impl VerdictRule {
     /// Returns the name that the command line uses.
     pub fn name(self) -> &'static str {
-        match self {
-            VerdictRule::Invariant => "invariant",
-            VerdictRule::Baseline => "baseline",
-        }
+        BadRun::from(self).name()
     }
 }
 

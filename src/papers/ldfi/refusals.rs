@@ -13,9 +13,7 @@
 use crate::codes;
 use crate::{CrashMode, Specification};
 use dedalus::diagnostic::Diagnostic;
-use dedalus::program::{
-    HeadTerm, HelperKind, Program, PropertyKind, Rule, RuleKind, Spelling, Term,
-};
+use dedalus::program::{HelperKind, Program, PropertyKind, Rule, RuleKind, Spelling, Term};
 use dedalus::source::{SourceMap, Span};
 use semantics::rounds::global::RoundProgram;
 
@@ -124,10 +122,7 @@ fn refusal(span: Span, message: &str, help: &str) -> Diagnostic {
 
 /// Finds an atom that reads a later round than this one.
 fn round_after(rule: &Rule, round: u64) -> Option<Span> {
-    let positive = rule.positive.iter().map(|atom| (atom.time, atom.span));
-    let negative = rule.negative.iter().map(|atom| (atom.time, atom.span));
-    let (_, span) = positive.chain(negative).find(|&(time, _)| time > Some(round))?;
-    Some(span)
+    rule.atoms().find(|atom| atom.time > Some(round)).map(|atom| atom.span)
 }
 
 fn future_round(atom: Span) -> Diagnostic {
@@ -159,8 +154,7 @@ fn round_of_stopped_node(atom: Span) -> Diagnostic {
 
 /// Each sender computes its own aggregate, whereas Molly aggregates over all senders.
 fn aggregate_in_message(rule: &Rule) -> Option<Diagnostic> {
-    let aggregates = rule.head.terms.iter().any(|term| matches!(term, HeadTerm::Aggregate(_)));
-    if !aggregates || rule.kind != RuleKind::Async {
+    if !rule.head.is_aggregated() || rule.kind != RuleKind::Async {
         return None;
     }
     let message = "Molly would compute this aggregate at the receiver, and Watershed at the sender";

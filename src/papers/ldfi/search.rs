@@ -40,6 +40,7 @@ use crate::circuit::{Circuit, GateId, GateLiteral, TruthBounds};
 use crate::enumerate::minimal_bad_sets;
 use crate::hypotheses::{Hypotheses, MAX_ORDERED_SIZE, NextHypothesis};
 use crate::judge::{RunCriteria, Tuple, VerdictRule};
+use crate::keywords::FaultsVerdict;
 use crate::lineage::Lineage;
 use crate::unroll::{UnrolledProgram, unroll};
 use crate::vacuity::{RoundsVacuity, asks_for_faults, faults_can_matter};
@@ -88,12 +89,7 @@ pub enum LdfiVerdict {
 impl LdfiVerdict {
     /// Returns the name that reports use.
     pub fn name(self) -> &'static str {
-        match self {
-            LdfiVerdict::Counterexample => "counterexample",
-            LdfiVerdict::Certified => "certified",
-            LdfiVerdict::Vacuous(_) => "vacuous",
-            LdfiVerdict::Inconclusive(_) => "inconclusive",
-        }
+        FaultsVerdict::from(self).name()
     }
 }
 

@@ -29,9 +29,9 @@ use crate::circuit::{Circuit, GateId, GateLiteral, Switch};
 use builder::{ALWAYS, CircuitBuilder};
 use dedalus::program::{Fact, NodeId, Program, RelationId, Value};
 use semantics::budget::{Bound, Budget};
+use semantics::rounds::given_facts;
 use semantics::rounds::global::RoundProgram;
 use semantics::rounds::specification::{Crash, Omission, Specification};
-use semantics::rounds::{given_facts, unary_fact};
 use std::collections::{BTreeMap, BTreeSet};
 use table::{PossibleFact, PossibleFacts};
 
@@ -181,10 +181,10 @@ impl Unroller<'_> {
                 stepping = self.builder.add_disjunction();
                 self.builder.add_rule(stepping, vec![GateLiteral::negative(stopped)]);
                 self.builder.settle(&[stepping]);
-                table.add(unary_fact(self.global.stopped, value), stopped);
+                table.add(Fact::unary(self.global.stopped, value), stopped);
             }
-            table.add(unary_fact(self.global.stepping, value), stepping);
-            table.add(unary_fact(self.global.network, value), ALWAYS);
+            table.add(Fact::unary(self.global.stepping, value), stepping);
+            table.add(Fact::unary(self.global.network, value), ALWAYS);
         }
 
         if let Some(relation) = self.global.crash_in_rounds {
@@ -200,7 +200,7 @@ impl Unroller<'_> {
             if !(1..now).contains(&time) {
                 continue;
             }
-            let source = if self.program.relation(relation).observer {
+            let source = if self.program.is_observer(relation) {
                 self.snapshots.get(&time)
             } else {
                 self.rounds.get(time as usize - 1)
@@ -236,8 +236,8 @@ impl Unroller<'_> {
             self.add_crash_facts(&mut table, relation);
         }
         for &node in &self.program.nodes {
-            table.add(unary_fact(self.global.stepping, node), ALWAYS);
-            table.add(unary_fact(self.global.network, node), ALWAYS);
+            table.add(Fact::unary(self.global.stepping, node), ALWAYS);
+            table.add(Fact::unary(self.global.network, node), ALWAYS);
         }
         self.add_earlier_facts(&mut table, now);
         table
@@ -246,8 +246,7 @@ impl Unroller<'_> {
     /// Adds a fact of the current round to a snapshot. It keeps its gate, unless an earlier round
     /// or an observer rule may provide it too.
     fn observe_current(&mut self, snapshot: &mut PossibleFacts, entry: &PossibleFact) {
-        if self.builder.crashes_stop_nodes() || self.program.relation(entry.fact.relation).observer
-        {
+        if self.builder.crashes_stop_nodes() || self.program.is_observer(entry.fact.relation) {
             self.derive(snapshot, entry.fact.clone(), vec![GateLiteral::positive(entry.gate)]);
         } else {
             snapshot.add(entry.fact.clone(), entry.gate);

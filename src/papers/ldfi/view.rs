@@ -11,7 +11,7 @@ use crate::{
     FaultCounterexample, FaultSet, FaultsAnswer, FaultsQuestion, LdfiVerdict, RoundsVacuity,
     Specification, Sweep, VerdictRule,
 };
-use dedalus::program::{Program, PropertyKind};
+use dedalus::program::Program;
 use dedalus::source::SourceMap;
 use questions::view;
 use questions::view::advice;
@@ -232,10 +232,7 @@ pub fn document<'a>(case: &FaultsCase<'a>) -> Document<'a> {
     parts.extend(case.sweep.map(sweep_table));
     parts.extend(explanation(case));
     parts.extend(next_step(case));
-    parts.push(
-        DocumentPart::new("program", vec![Block::Program(case.sources, Vec::new())])
-            .with_visibility(PartVisibility::OnPage),
-    );
+    parts.push(DocumentPart::program(case.sources, Vec::new()));
 
     let statistics = format!(
         "{}, {}, {}",
@@ -363,7 +360,7 @@ fn invariants_row(program: &Program, answer: &FaultsAnswer) -> Option<LabeledRow
         let fact = &first.run.violation.as_ref()?.fact;
         return Some(LabeledRow::new("violation", program.show_global_fact(fact)));
     }
-    let invariants = program.properties.iter().filter(|it| it.kind == PropertyKind::Never);
+    let invariants = program.invariants();
     let names = Vec::from_iter(invariants.map(|it| program.show_property(it)));
     if answer.verdict != LdfiVerdict::Certified || names.is_empty() {
         return None;

@@ -333,7 +333,7 @@ impl Explainer<'_> {
     /// Returns whether nodes compute a relation in their steps, so that it is neither auxiliary nor
     /// an observer.
     fn is_node_relation(&self, relation: RelationId) -> bool {
-        relation.index() < self.program.relations.len() && !self.program.relation(relation).observer
+        relation.index() < self.program.relations.len() && !self.program.is_observer(relation)
     }
 
     /// Returns the point in the run that an atom such as `log(N, X)@2` refers to.
@@ -344,7 +344,7 @@ impl Explainer<'_> {
         } else if round == 0 {
             // Rounds start at 1, so there is none to look up. `Observed` ends the explanation.
             RunPoint::Observed(0)
-        } else if self.program.relation(relation).observer {
+        } else if self.program.is_observer(relation) {
             RunPoint::Observed(round)
         } else {
             RunPoint::Round(round)

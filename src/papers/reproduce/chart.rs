@@ -67,7 +67,7 @@ fn panels(chart: &Chart, ours: Vec<Curve>) -> Vec<Panel<'_>> {
 fn draw_panels(chart: &Chart, panels: &[Panel<'_>], svg: &mut String) -> Drawn {
     let root = SVGBackend::with_string(svg, SIZE).into_drawing_area();
     root.fill(&WHITE)?;
-    let body = root.titled(&escape::line(&chart.title).to_string(), (FONT, 20, FontStyle::Bold))?;
+    let body = root.titled(&escape::line(&chart.title), (FONT, 20, FontStyle::Bold))?;
     for (panel, area) in panels.iter().zip(body.split_evenly((1, panels.len()))) {
         panel.draw(chart, &area)?;
     }
@@ -90,8 +90,8 @@ impl<'a> Panel<'a> {
             .y_label_area_size(78)
             .build_cartesian_2d(0.0..self.x_max, 0.0..self.y_max)?;
         plot.configure_mesh()
-            .x_desc(escape::line(&chart.x).to_string())
-            .y_desc(escape::line(&chart.y).to_string())
+            .x_desc(escape::line(&chart.x))
+            .y_desc(escape::line(&chart.y))
             .x_labels(8)
             .y_labels(8)
             .x_label_formatter(&|&x| tick_label(x))
@@ -108,7 +108,7 @@ impl<'a> Panel<'a> {
             }
             let style = color.filled();
             plot.draw_series(LineSeries::new(curve.iter().copied(), style).point_size(2))?
-                .label(escape::line(&series.name).to_string())
+                .label(escape::line(&series.name))
                 .legend(move |(x, y)| Rectangle::new([(x, y - 2), (x + 20, y + 2)], style));
         }
         plot.configure_series_labels()

@@ -397,7 +397,7 @@ impl<'p> IncrementalEvaluator<'p> {
     fn cell_of(&self, store: &mut FactSetStore, id: FactId) -> FactId {
         let Fact { relation: encoded, ref values } = *store.facts.get(id);
         let (relation, _) = self.decode_relation(encoded);
-        if self.program.relation(relation).lattice.is_some()
+        if self.program.merges(relation)
             && let Some((_, key_columns)) = values.split_last()
         {
             let key_columns = key_columns.to_vec();

@@ -4,7 +4,6 @@ use crate::keywords::ConformVerdict;
 use crate::question::{Conformance, ExplainingRun, NearMiss};
 use crate::view::{ConformCase, headline};
 use dedalus::program::{Fact, LocatedFact};
-use questions::json::nodes;
 use schemars::JsonSchema;
 use semantics::log::LoggedStep;
 use serde::Serialize;
@@ -123,7 +122,7 @@ impl ConformObject {
                 Conformance::Open { bound, .. } => format!("bound:{bound}"),
                 _ => "explored".to_string(),
             },
-            nodes: nodes(case.program),
+            nodes: case.program.node_names(),
             logged: case.steps.len(),
             run: match result {
                 Conformance::Accepted(explanation) => {
@@ -192,7 +191,7 @@ impl AttemptObject {
     fn new(case: &ConformCase<'_>, logged: &LoggedStep, attempt: &NearMiss) -> Self {
         let program = case.program;
         let show_fact = |fact: &Fact| program.show_fact(logged.node, fact);
-        let show_message = |message: &LocatedFact| program.show_fact(message.node, &message.fact);
+        let show_message = |message: &LocatedFact| message.show(program);
         let mut missing = Vec::new();
         let mut surplus = Vec::new();
         if let Ok(step) = &attempt.step {

@@ -17,7 +17,7 @@ use fields::FieldChecker;
 use parse::{ParsedLine, SourceLine};
 use semantics::log::LoggedStep;
 use std::collections::BTreeSet;
-use syntax::ast::{Argument, Expr, ExprKind};
+use syntax::ast::{Argument, ExprKind};
 use syntax::lexer::BYTE_ORDER_MARK;
 use syntax::parser;
 
@@ -105,12 +105,7 @@ fn collect_symbols(fact: &str, symbols: &mut BTreeSet<String>) {
     let file = sources.add("", fact);
     let (Some(atom), _) = parser::parse_fact(&sources, file) else { return };
 
-    let mut pending: Vec<&Expr> = Vec::new();
-    for argument in &atom.arguments {
-        if let Argument::Expr(expr) = argument {
-            pending.push(expr);
-        }
-    }
+    let mut pending = Vec::from_iter(atom.arguments.iter().filter_map(Argument::as_expr));
     while let Some(expr) = pending.pop() {
         match &expr.kind {
             ExprKind::Term(term) => {

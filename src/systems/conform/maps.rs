@@ -5,6 +5,7 @@
 //! keys, lowest first. Because the form depends only on the entries, and each list and trie is
 //! interned, equal maps have equal identifiers.
 
+use itertools::Itertools;
 use search::words::SliceInterner;
 
 /// A map with more entries is a trie.
@@ -166,10 +167,7 @@ impl MapTable {
     /// Returns all entries, sorted by key.
     fn entries(&self, map: MapId) -> Vec<Entry> {
         let Some(trie) = self.as_trie(map) else { return self.as_list(map).to_vec() };
-        let mut entries: Vec<Entry> =
-            trie.branches.iter().flat_map(|&branch| self.entries(branch)).collect();
-        entries.sort_unstable();
-        entries
+        trie.branches.iter().flat_map(|&branch| self.entries(branch)).sorted_unstable().collect()
     }
 
     /// Like [`Self::with`], for a branch that is `depth` levels below the root.

@@ -107,7 +107,7 @@ pub fn headline(case: &ConformCase<'_>) -> Headline {
             };
             // With several invariants, different runs may violate different ones.
             let invariant = match case.program.never_relations().count() {
-                1 => format!("`{}`", case.program.show_property(&violation.property)),
+                1 => case.program.quote_property(&violation.property),
                 _ => "an invariant".to_string(),
             };
             let text = format!("every run that explains {log}{extent} violates {invariant}");
@@ -222,7 +222,7 @@ fn run_row(run: &ExplainingRun) -> LabeledRow {
 }
 
 fn invariants_row(program: &Program) -> Option<LabeledRow> {
-    let nevers = program.properties.iter().filter(|property| property.kind == PropertyKind::Never);
+    let nevers = program.invariants();
     let names: Vec<String> = nevers.map(|property| program.show_property(property)).collect();
     if names.is_empty() {
         return None;

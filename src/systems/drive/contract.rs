@@ -66,9 +66,7 @@ pub(crate) fn is_input(program: &Program, given: &InitialFact) -> bool {
     let relation = given.fact.relation;
     match given.when {
         When::Always => false,
-        When::Step(1) => {
-            program.relation(relation).is_edb() || program.is_derived_only_from_offers(relation)
-        }
+        When::Step(1) => program.is_edb(relation) || program.is_derived_only_from_offers(relation),
         When::Step(_) => true,
     }
 }
@@ -87,7 +85,7 @@ impl Contract {
             if outputs.is_empty() { Vec::new() } else { [&outputs[..], &program.choices].concat() };
 
         for property in &properties {
-            let subject = format!("`{}`", program.show_property(property));
+            let subject = program.quote_property(property);
             origins.require_reports(&subject, [property.relation])?;
             moments::check_property(&origins, property, &faults)?;
             moments::check_snapshots(&origins, property)?;
@@ -174,7 +172,7 @@ impl Contract {
     /// Returns the [watched](Self::watched) relations for which the lack of a fact can matter.
     pub(crate) fn read_nonmonotonically(&self) -> BTreeSet<RelationId> {
         let rules = self.watched().into_iter().flat_map(|it| self.goal_rules.rules_deriving(it));
-        rules.flat_map(moments::nonmonotonic_reads).flat_map(|read| self.cone(read)).collect()
+        rules.flat_map(Rule::nonmonotonic_reads).flat_map(|read| self.cone(read)).collect()
     }
 
     fn check_combinations(&self, faults: &[FaultKind]) -> Result<(), Abort> {
@@ -410,8 +408,8 @@ impl<'p> Origins<'p> {
 /// Fails if the adapter would have to report an event of which we supply some facts.
 fn require_one_source(program: &Program, id: RelationId) -> Result<(), Abort> {
     let is_supplied = program.is_timer(id)
-        || program.environment.inputs.iter().any(|input| input.relation == id)
-        || program.facts.iter().any(|it| it.fact.relation == id && is_input(program, it));
+        || program.takes_input(id)
+        || program.facts_of(id).any(|it| is_input(program, it));
     if !is_supplied || !program.is_event(id) {
         return Ok(());
     }
@@ -437,7 +435,7 @@ fn protocol_relations(program: &Program) -> BTreeSet<RelationId> {
 fn default_origin(program: &Program, id: RelationId, is_in_protocol: bool) -> Origin {
     let relation = program.relation(id);
     let mut rules = program.rules_deriving(id);
-    let facts = || program.facts.iter().filter(|given| given.fact.relation == id);
+    let facts = || program.facts_of(id);
     let has_timed_fact = facts().any(|given| given.when != When::Always);
     let is_blank =
         relation.is_edb() && !relation.observer && !relation.builtin && facts().next().is_none();

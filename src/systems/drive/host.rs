@@ -112,10 +112,10 @@ pub(crate) fn reported_relations(
 fn relation_of_node(program: &Program, name: &str) -> Result<RelationId, Abort> {
     let is_written = |id: &RelationId| !program.is_helper(*id);
     let message = match program.relation_named(name).filter(is_written) {
-        Some(id) if !program.relation(id).observer => return Ok(id),
+        Some(id) if !program.is_observer(id) => return Ok(id),
         Some(_) => format!("`{name}` is about the whole system, so no node can report it"),
         None => {
-            let written = RelationId::range(program.relations.len()).filter(is_written);
+            let written = program.relation_ids().filter(is_written);
             let name = excerpt(name);
             let similar = nearest(&name, written.map(|id| program.relation(id).name.as_str()));
             let hint = similar.map(|similar| format!(", but it has `{similar}`"));
@@ -201,7 +201,7 @@ fn read_state(
         let relation = relation_of_node(program, name)?;
         relations.insert(relation);
         let rows = rows.iter().map(|row| read_row(program, relation, row)).try_collect()?;
-        let merges = program.relation(relation).lattice.is_some();
+        let merges = program.merges(relation);
         facts.extend(if merges { read_cells(program, rows)? } else { rows });
     }
 

@@ -7,7 +7,6 @@ use crate::view::{DriveCase, checked, headline, not_seen, not_taken, traces, wit
 use dedalus::program::Program;
 use itertools::Itertools;
 use questions::Settings;
-use questions::json::nodes;
 use schemars::JsonSchema;
 use serde::Serialize;
 use std::collections::BTreeMap;
@@ -114,7 +113,7 @@ impl DriveObject {
             program: case.files.to_vec(),
             verdict: result.verdict(),
             basis: result.bound().map_or("tested".to_string(), |bound| format!("bound:{bound}")),
-            nodes: nodes(&model.program),
+            nodes: model.program.node_names(),
             reason: headline(result).meaning,
             property: match findings.failure().map(|failure| failure.kind) {
                 Some(FailureKind::Violation(property)) => {

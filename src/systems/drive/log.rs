@@ -10,7 +10,7 @@ use conform::log::{ParsedLog, version};
 use conform::question::{Conformance, conform};
 use conform::view::near_miss;
 use dedalus::diagnostic::Diagnostic;
-use dedalus::program::{Fault, FaultLimits, Program};
+use dedalus::program::{FaultLimits, Program};
 use dedalus::schedule::ScheduledStep;
 use dedalus::source::SourceMap;
 use itertools::Itertools as _;
@@ -82,8 +82,7 @@ fn line(contract: &Contract, step: &RealStep) -> Json {
         _ => {
             // The facts with `@1` of derived relations stay in the model.
             let inputs = step.inputs.iter().filter(|it| {
-                program.relation(it.relation).is_edb()
-                    || matches!(step.trigger, DrivenTrigger::Input { .. })
+                program.is_edb(it.relation) || matches!(step.trigger, DrivenTrigger::Input { .. })
             });
             line["input"] = inputs.map(|input| input.to_json(program)).collect();
             line["received"] = json!([]);
@@ -216,7 +215,7 @@ fn require_single_steps(
     for step in schedule {
         let node = step.node;
         let Ok(record) = simulation.deliver(step) else { break };
-        if simulation.boots(node) || step.faults.contains(&Fault::Restart) {
+        if simulation.boots(node) || step.restarts() {
             continue;
         }
 

@@ -161,7 +161,7 @@ impl<'c> Monitor<'c> {
         let mut facts = self.nodes[node].state.clone();
         facts.extend(program.static_facts(node));
         for fact in self.history.iter().filter(|fact| read_by_guards.contains(&fact.relation)) {
-            facts.insert(Fact { relation: fact.relation, values: fact.values[1..].into() });
+            facts.insert(fact.without_location());
         }
 
         let offers =

@@ -83,7 +83,7 @@ fn fault(step: &RealStep) -> Option<NodeFault> {
 fn show_located(program: &Program, fact: &RealFact) -> String {
     let plain =
         RealFact { relation: fact.relation, values: fact.values[1..].to_vec() }.show(program);
-    if program.environment.unlocated.contains(&fact.relation) {
+    if program.is_unlocated(fact.relation) {
         plain
     } else {
         format!("{plain} at {}", fact.values[0])
@@ -145,7 +145,7 @@ pub(crate) fn trace(contract: &Contract, sources: &SourceMap, run: &Run, title: 
         is_default: writer.relevant.contains(&relation),
     };
     Trace {
-        nodes: program.node_ids().map(|node| program.show_node(node)).collect(),
+        nodes: program.node_names(),
         rule: failure.and_then(|it| it.rule).map(|rule| RuleQuote::new(sources, rule)),
         conditions: Vec::from_iter(failure.and_then(|it| it.evidence.clone())),
         sections: vec![TraceSection {

@@ -10,7 +10,7 @@ use dedalus::escape;
 use dedalus::program::PropertyKind;
 use questions::json::Statistics;
 use questions::view::{self, advice};
-use render::document::{Block, Document, DocumentPart, Headline, LabeledRow, PartVisibility};
+use render::document::{Block, Document, DocumentPart, Headline, LabeledRow};
 use render::next_step::{NextStep, ProgramChanges};
 use render::style::Tone;
 use render::words::{conjoined, counted};
@@ -48,10 +48,7 @@ pub fn document<'a>(case: &DriveCase<'a>, statistics: &Statistics) -> Document<'
         );
     }
     parts.push(view::rows("answer", rows(result)));
-    parts.push(
-        DocumentPart::new("program", vec![Block::Program(&model.sources, Vec::new())])
-            .with_visibility(PartVisibility::OnPage),
-    );
+    parts.push(DocumentPart::program(&model.sources, Vec::new()));
     let commands = Vec::from_iter(repeat_command(case).into_iter().chain(conform_command(case)));
     let hint = hint(result);
     parts.push(view::next(commands, hint.map(String::from).as_slice()));

@@ -319,7 +319,7 @@ fn no_such_property(program: &Program, name: &str) -> Diagnostic {
     let help = if program.properties.is_empty() {
         "the program has none; declare one with `never` or `finally`".to_string()
     } else {
-        let quote = |property| format!("`{}`", program.show_property(property));
+        let quote = |property| program.quote_property(property);
         format!("the program has {}", program.properties.iter().map(quote).join(", "))
     };
     let message = format!("expected a property after `--property`, found `{name}`");

@@ -277,7 +277,7 @@ impl CheckObject {
             verdict: answer.verdict,
             scope: answer.scope,
             basis: answer.basis.to_string(),
-            nodes: nodes(program),
+            nodes: program.node_names(),
             outputs: outputs(program),
             certain: known.certain.as_ref().map(|facts| show_facts(program, facts)),
             contested: if_known(&known.contested),
@@ -319,14 +319,9 @@ impl CheckObject {
     }
 }
 
-/// Returns the names of the nodes.
-pub fn nodes(program: &Program) -> Vec<String> {
-    program.node_ids().map(|node| program.show_node(node)).collect()
-}
-
 /// Returns the names of the output relations.
 pub fn outputs(program: &Program) -> Vec<String> {
-    program.outputs.iter().map(|&relation| program.relation(relation).name.clone()).collect()
+    program.relation_names(&program.outputs)
 }
 
 /// Returns a sentence for each restriction on the runs of this instance, such as `drift 2`.

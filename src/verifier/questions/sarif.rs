@@ -211,7 +211,7 @@ fn divergence_finding(case: &CheckCase<'_>, witness: &ReplayedDivergence) -> Sar
         places.push(place(sources, program.relation(contested).span));
     }
 
-    let fact = program.show_fact(witness.fact.node, &witness.fact.fact);
+    let fact = witness.fact.show(program);
     let [with, without] = witness.schedules.each_ref().map(|schedule| schedule.show(program));
     let mut sentences = vec![runs::dependence(program, Some(witness))];
     if let Some(TraceDecision { choices: [a, b], .. }) = &decision {

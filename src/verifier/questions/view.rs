@@ -45,7 +45,7 @@ pub fn network(program: &Program) -> Option<LabeledRow> {
     if !program.nodes_inferred {
         return None;
     }
-    let names: Vec<String> = program.node_ids().map(|node| program.show_node(node)).collect();
+    let names = program.node_names();
     let text = format!("{} (inferred; declare it with `nodes …;`)", listed(&names, MAX_NAMES));
     Some(LabeledRow::new("network", text))
 }
@@ -148,8 +148,7 @@ fn duration_row(program: &Program) -> Option<LabeledRow> {
 
 /// Returns the names of the nodes that receive at most one message per step.
 pub(crate) fn serial_nodes(program: &Program) -> Vec<String> {
-    let serial = program.node_ids().filter(|&node| program.is_serial(node));
-    serial.map(|node| program.show_node(node)).collect()
+    program.serial_nodes().map(|node| program.show_node(node)).collect()
 }
 
 fn serial_row(program: &Program) -> Option<LabeledRow> {
@@ -195,7 +194,7 @@ fn faults_row(program: &Program) -> Option<LabeledRow> {
     }
     let mut text = format!("at most {}", fault_limits(&program.faults));
     if let Some(faulty) = &program.faults.nodes {
-        let names: Vec<String> = faulty.iter().map(|&node| program.show_node(node)).collect();
+        let names = program.show_nodes(faulty);
         text += &format!(", only in steps of {}", listed(&names, MAX_NAMES));
     }
     Some(LabeledRow::new("faults", text))
@@ -299,8 +298,8 @@ pub fn fault_arguments(program: &Program) -> Vec<String> {
         arguments.extend([option.to_string(), limit.to_string()]);
     }
     if let Some(nodes) = nodes {
-        let names: Vec<String> = nodes.iter().map(|&node| program.show_node(node)).collect();
-        arguments.extend(["--faulty".to_string(), names.join(",")]);
+        let names = program.show_nodes(nodes).join(",");
+        arguments.extend(["--faulty".to_string(), names]);
     }
     arguments
 }

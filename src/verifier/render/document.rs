@@ -96,6 +96,12 @@ impl<'a> DocumentPart<'a> {
         DocumentPart { name, blocks, ..DocumentPart::default() }
     }
 
+    /// Creates the part of a page that lists the program, as a [`Block::Program`].
+    pub fn program(sources: &'a SourceMap, marked: Vec<Span>) -> Self {
+        DocumentPart::new("program", vec![Block::Program(sources, marked)])
+            .with_visibility(PartVisibility::OnPage)
+    }
+
     /// Adds a heading.
     #[must_use]
     pub fn heading(self, heading: impl Into<String>) -> Self {

@@ -114,8 +114,7 @@ impl<'a> Replay<'a> {
         // A run that is about a fact is one of two with different outcomes, and not the
         // counterexample to a property.
         let is_divergence = run.fact.is_some();
-        let shows_snapshots =
-            !is_divergence && program.properties.iter().any(|property| program.is_global(property));
+        let shows_snapshots = !is_divergence && program.has_global_properties();
         let simulation =
             if shows_snapshots { Some(Simulation::new(program, &Budget::default())) } else { None };
         Replay {
@@ -320,8 +319,8 @@ fn fact_object(program: &Program, fact: &Fact) -> Json {
 
 /// Encodes a fact of the history. If the program writes it without a location, so does the trace.
 fn history_object(program: &Program, fact: &Fact) -> Json {
-    if program.environment.unlocated.contains(&fact.relation) {
-        fact_object(program, &Fact { relation: fact.relation, values: fact.values[1..].into() })
+    if program.is_unlocated(fact.relation) {
+        fact_object(program, &fact.without_location())
     } else {
         fact_object(program, fact)
     }

@@ -56,7 +56,7 @@ fn side_by_side(left: &[String], right: &[String]) -> Vec<String> {
 }
 
 fn draw_run(program: &Program, recorded: &RecordedRounds<'_>, width: usize) -> Vec<String> {
-    let names: Vec<String> = program.node_ids().map(|node| program.show_node(node)).collect();
+    let names = program.node_names();
     let lane_width = (max_width(&names) + GAP).clamp(MIN_LANE_WIDTH, MAX_LANE_WIDTH);
     let round_count = recorded.run.rounds.len();
     let digits = round_count.to_string().len();

@@ -90,7 +90,7 @@ pub fn nothing_derives(program: &Program, pattern: &FactPattern) -> &'static str
         return ": no such fault has happened";
     }
 
-    let mut rules = program.rules.iter().filter(|rule| rule.head.relation == pattern.relation);
+    let mut rules = program.operational_rules_for(pattern.relation);
     if rules.any(|rule| rule.kind == RuleKind::Async) {
         ": no message delivers it"
     } else {
@@ -120,7 +120,7 @@ pub fn show_pattern(program: &Program, pattern: &FactPattern) -> Option<String> 
         columns[second] = columns[first].clone();
     }
 
-    if program.environment.unlocated.contains(&pattern.relation) {
+    if program.is_unlocated(pattern.relation) {
         columns.remove(0);
     } else if program.spelling == Spelling::Hash
         && let Some(location) = columns.first_mut()

@@ -70,7 +70,7 @@ impl RecordedRounds<'_> {
             previous_labels = labels;
         }
 
-        let nodes = program.node_ids().map(|node| program.show_node(node)).collect();
+        let nodes = program.node_names();
         let section = TraceSection { title: self.title.clone(), rows, ..TraceSection::default() };
         Trace { nodes, sections: vec![section], ..Trace::default() }
     }

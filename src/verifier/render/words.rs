@@ -1,6 +1,7 @@
 //! Formats lists, facts and numbers for use in sentences.
 
 use dedalus::program::{LocatedFact, Program};
+use itertools::Itertools;
 use witness::trace::spell_fact;
 
 /// Returns a number with its noun: `1 step`, `2 steps`.
@@ -44,9 +45,7 @@ pub fn describe_facts<'a>(
     let describe = |LocatedFact { node, fact }: &LocatedFact| {
         format!("{} at {}", spell_fact(program, fact), program.show_node(*node))
     };
-    let mut texts: Vec<String> = facts.into_iter().map(describe).collect();
-    texts.sort_unstable();
-    texts
+    facts.into_iter().map(describe).sorted_unstable().collect()
 }
 
 /// Returns facts as programs, schedules and JSON spell them, sorted.
@@ -54,10 +53,7 @@ pub fn show_facts<'a>(
     program: &Program,
     facts: impl IntoIterator<Item = &'a LocatedFact>,
 ) -> Vec<String> {
-    let mut texts: Vec<String> =
-        facts.into_iter().map(|fact| program.show_fact(fact.node, &fact.fact)).collect();
-    texts.sort_unstable();
-    texts
+    facts.into_iter().map(|fact| fact.show(program)).sorted_unstable().collect()
 }
 
 /// Formats each set of facts with [`show_facts`], and sorts the results.
@@ -68,10 +64,7 @@ pub fn show_models<'a, M>(
 where
     M: IntoIterator<Item = &'a LocatedFact>,
 {
-    let mut texts: Vec<Vec<String>> =
-        models.into_iter().map(|model| show_facts(program, model)).collect();
-    texts.sort_unstable();
-    texts
+    models.into_iter().map(|model| show_facts(program, model)).sorted_unstable().collect()
 }
 
 /// Returns a number of bytes with its unit, such as `1.5 MiB`.

@@ -24,8 +24,8 @@
 
 use classifier::{Class, Dependencies, ExclusionKind, classify, strata};
 use dedalus::program::{
-    Atom, Destination, Expr, Fact, Head, HeadTerm, LocatedFact, NegatedTerm, NodeId, Program,
-    Relation, RelationId, Rule, RuleId, RuleKind, Term, Value, VariableId,
+    Destination, Expr, Fact, Head, HeadTerm, LocatedFact, NodeId, Program, Relation, RelationId,
+    Rule, RuleId, RuleKind, Term, Value, VariableId,
 };
 use semantics::budget::Budget;
 use semantics::eval::EvalError;
@@ -133,7 +133,7 @@ fn intern_input(program: &Program, table: &mut FactTable) -> Vec<FactId> {
 /// a name outside the network.
 fn locate(program: &Program, global: &Fact) -> Option<LocatedFact> {
     let node = program.node_of(global.values[0])?;
-    let fact = Fact { relation: global.relation, values: global.values[1..].into() };
+    let fact = global.without_location();
     Some(LocatedFact { node, fact })
 }
 
@@ -176,8 +176,8 @@ impl GlobalProgram {
     /// Adds a rule as a deductive one with locations as first columns.
     fn add_rule(&mut self, original: &Rule) {
         let mut rule = Rule { kind: RuleKind::Deductive, ..original.clone() };
-        let any_sender = add_variable(&mut rule, "_Here");
-        let any_addressee = add_variable(&mut rule, "_There");
+        let any_sender = rule.add_variable("_Here");
+        let any_addressee = rule.add_variable("_There");
 
         // The body applies only at nodes of the network, so messages to other names stay unread.
         let (sender_term, sender) = match rule.location.take() {
@@ -187,19 +187,14 @@ impl GlobalProgram {
                 (Term::Variable(any_sender), Expr::Variable(any_sender))
             }
         };
-        for atom in &mut rule.positive {
-            atom.terms.insert(0, sender_term);
-        }
-        for atom in &mut rule.negative {
-            atom.terms.insert(0, NegatedTerm::Expr(sender.clone()));
-        }
-        add_body_atom(&mut rule, self.network, vec![sender_term]);
+        rule.locate_atoms(sender_term);
+        rule.add_atom(self.network, vec![sender_term]);
 
         let addressee = match std::mem::replace(&mut rule.head.destination, Destination::Here) {
             Destination::Here => sender.clone(),
             Destination::At(addressee) => addressee,
             Destination::Everywhere => {
-                add_body_atom(&mut rule, self.network, vec![Term::Variable(any_addressee)]);
+                rule.add_atom(self.network, vec![Term::Variable(any_addressee)]);
                 Expr::Variable(any_addressee)
             }
         };
@@ -239,7 +234,7 @@ impl GlobalProgram {
             variables: vec![String::new(); arity],
             ..rule.clone()
         };
-        add_body_atom(&mut projection, sent, body_terms);
+        projection.add_atom(sent, body_terms);
 
         rule.head.relation = sent;
         rule.head.terms.push(HeadTerm::Expr(sender));
@@ -264,14 +259,4 @@ fn push_relation(program: &mut Program, relation: Relation, stratum: usize) -> R
     program.relations.push(relation);
     program.strata.push(stratum);
     id
-}
-
-fn add_variable(rule: &mut Rule, name: &str) -> VariableId {
-    let id = VariableId(rule.variables.len() as u32);
-    rule.variables.push(name.to_string());
-    id
-}
-
-fn add_body_atom(rule: &mut Rule, relation: RelationId, terms: Vec<Term>) {
-    rule.positive.push(Atom { relation, terms, time: None, exact: false, span: rule.span });
 }

@@ -394,5 +394,5 @@ fn add_probe(program: &mut Program, rule: &Rule, column: Option<VariableId>) {
 }
 
 fn is_observer_rule(program: &Program, rule: &Rule) -> bool {
-    program.relation(rule.head.relation).observer
+    program.is_observer(rule.head.relation)
 }

@@ -246,10 +246,8 @@ fn analyze_all_sizes(
 /// Marks the declared joins of `program` whose laws were proved for `template`, which has the same
 /// declarations.
 fn copy_proved_laws(template: &Program, program: &Program) {
-    let [proved, new] = [template, program].map(|program| {
-        let lattices = program.relations.iter().filter_map(|relation| relation.lattice.as_ref());
-        Vec::from_iter(lattices.flat_map(Lattice::declared_joins))
-    });
+    let [proved, new] = [template, program]
+        .map(|program| Vec::from_iter(program.lattices().flat_map(Lattice::declared_joins)));
     for join in new {
         if proved.iter().any(|&other| other == join && other.definition.proved.get().is_some()) {
             join.definition.proved.get_or_init(|| ());

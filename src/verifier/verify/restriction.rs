@@ -107,8 +107,7 @@ fn of_feature(program: &Program, feature: Feature) -> Vec<Restriction> {
     use Feature::*;
     match feature {
         Serial => {
-            let serial_nodes = program.node_ids().filter(|&node| program.is_serial(node));
-            let nodes = serial_nodes.map(|node| program.node_value(node)).collect();
+            let nodes = program.serial_nodes().map(|node| program.node_value(node)).collect();
             let roles = Vec::new();
             vec![Restriction::Assumed(ProofAssumption::Serial(roles, nodes))]
         }
@@ -179,7 +178,7 @@ pub fn of_proof(
     if !program.premises.constants.is_empty() {
         restrictions.insert(Restriction::Constants);
     }
-    if program.given_in_any_instance().any(|(relation, _)| !program.relation(relation).is_edb()) {
+    if program.given_in_any_instance().any(|(relation, _)| !program.is_edb(relation)) {
         restrictions.insert(Restriction::GivenFacts);
     }
     if !program.premises.fixed.is_empty() {
@@ -202,8 +201,7 @@ pub fn of_proof(
 
 /// Returns the input relations that have a column with whose values rules compute.
 fn inputs_with_integers(program: &Program) -> Vec<RelationId> {
-    let inputs =
-        RelationId::range(program.relations.len()).filter(|&id| program.relation(id).is_edb());
+    let inputs = program.relation_ids().filter(|&id| program.is_edb(id));
     inputs
         .filter(|id| !program.premises.fixed.contains(id) && program.integers[*id].contains(&true))
         .collect()
@@ -211,8 +209,7 @@ fn inputs_with_integers(program: &Program) -> Vec<RelationId> {
 
 /// Returns whether a law of a declared lattice or function, such as associativity, has no proof.
 fn has_unproved_law(program: &Program) -> bool {
-    let mut lattices = program.relations.iter().filter_map(|relation| relation.lattice.as_ref());
-    if lattices.any(|lattice| !lattice.is_proved()) {
+    if program.lattices().any(|lattice| !lattice.is_proved()) {
         return true;
     }
 

@@ -269,10 +269,15 @@ pub struct StepObject {
 }
 
 impl StepObject {
+    /// Converts each step with [`Self::new`].
+    pub fn list(program: &Program, records: &[StepRecord]) -> Vec<Self> {
+        records.iter().map(|record| Self::new(program, record)).collect()
+    }
+
     /// Converts a step to strings, as the program spells its facts.
     pub fn new(program: &Program, record: &StepRecord) -> Self {
         let show = |fact: &Fact| program.show_fact(record.node, fact);
-        let show_message = |message: &LocatedFact| program.show_fact(message.node, &message.fact);
+        let show_message = |message: &LocatedFact| message.show(program);
         let is_listed = |fact: &&Fact| !program.is_helper(fact.relation);
 
         let mut deliver = Vec::new();
@@ -320,10 +325,6 @@ fn named_columns(
     columns
 }
 
-fn step_objects(program: &Program, records: &[StepRecord]) -> Vec<StepObject> {
-    records.iter().map(|record| StepObject::new(program, record)).collect()
-}
-
 fn notation(program: &Program, stem: &[StepRecord], cycle: &[StepRecord]) -> String {
     let steps = |records: &[StepRecord]| records.iter().map(StepRecord::scheduled).collect();
     Schedule { stem: steps(stem), cycle: steps(cycle) }.show(program)
@@ -336,8 +337,8 @@ impl LassoObject {
         LassoObject {
             holds: run.holds(fact),
             notation: notation(program, stem, cycle),
-            stem: step_objects(program, stem),
-            cycle: step_objects(program, cycle),
+            stem: StepObject::list(program, stem),
+            cycle: StepObject::list(program, cycle),
         }
     }
 }
@@ -346,7 +347,7 @@ impl WitnessObject {
     /// Converts two checked runs, without naming a decision. `fact` is the contested fact.
     pub fn new(program: &Program, fact: &LocatedFact, runs: [&LassoRun; 2]) -> Self {
         WitnessObject {
-            fact: program.show_fact(fact.node, &fact.fact),
+            fact: fact.show(program),
             schedules: runs.iter().map(|run| LassoObject::new(program, run, fact)).collect(),
             critical: common_prefix_length(&runs[0].schedule(), &runs[1].schedule()),
             decision: None,
@@ -408,8 +409,8 @@ impl InvariantObject {
         let (stem, cycle) = violation.records.split_at(violation.stem);
         let holds = property.kind == PropertyKind::Reachable;
         InvariantObject {
-            schedule: step_objects(program, stem),
-            cycle: step_objects(program, cycle),
+            schedule: StepObject::list(program, stem),
+            cycle: StepObject::list(program, cycle),
             notation: Some(notation(program, stem, cycle)),
             difference: violation.difference.clone().map(BTreeMap::from),
             ..InvariantObject::new(program, property, Some(holds))
@@ -425,12 +426,12 @@ impl WitnessFile {
         witness: Option<WitnessObject>,
         invariants: Vec<InvariantObject>,
     ) -> Self {
-        let serial_nodes = program.node_ids().filter(|&node| program.is_serial(node));
+        let serial_nodes = program.serial_nodes();
         WitnessFile {
             schema: 1,
             command: command.to_string(),
             program: program.files.clone(),
-            nodes: program.node_ids().map(|node| program.show_node(node)).collect(),
+            nodes: program.node_names(),
             network: program.order.name().to_string(),
             orders_all: program.order != DeliveryOrder::Any
                 && program.delivery.connections.is_empty()

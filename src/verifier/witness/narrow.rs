@@ -164,7 +164,7 @@ impl Narrower<'_> {
     /// Returns the stem of a run without needless batches, unless the outcome depends on its loop.
     fn plain_stem(&self, schedule: &Schedule, side: usize) -> Option<Steps> {
         let stem = self.stem_on_side(&schedule.stem, side)?;
-        let mut plain = Schedule { stem, cycle: Vec::new() };
+        let mut plain = Schedule::without_loop(stem);
         split_batches(&mut plain, &self.allowance, &mut |split| {
             self.stem_on_side(&split.stem, side).is_some()
         });

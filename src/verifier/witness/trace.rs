@@ -165,22 +165,25 @@ impl<'a> TraceSubject<'a> {
     pub fn describe_decision(&self) -> Option<TraceDecision> {
         let decision = self.decision?;
         let clauses = clauses::Clauses::new(self.program, self.sources);
-        let runs = Vec::from_iter(self.runs.iter().map(|run| steps::Run::new(&clauses, run)));
+        let runs = self.explained_runs(&clauses);
         Some(decision::describe(&clauses, &runs, decision))
     }
 
     /// Returns [`Trace::chain`] alone. Its steps have no labels.
     pub fn chain(&self) -> Option<TraceChain> {
         let clauses = clauses::Clauses::new(self.program, self.sources);
-        let runs = Vec::from_iter(self.runs.iter().map(|run| steps::Run::new(&clauses, run)));
+        let runs = self.explained_runs(&clauses);
         chain::tell(&clauses, &runs)
+    }
+
+    fn explained_runs<'s>(&'s self, clauses: &clauses::Clauses<'s>) -> Vec<steps::Run<'s>> {
+        self.runs.iter().map(|run| steps::Run::new(clauses, run)).collect()
     }
 
     /// Explains the runs, and returns their trace.
     pub fn trace(&self, steps: ShownSteps) -> Trace {
         let clauses = clauses::Clauses::new(self.program, self.sources);
-        let runs: Vec<steps::Run<'_>> =
-            self.runs.iter().map(|run| steps::Run::new(&clauses, run)).collect();
+        let runs = self.explained_runs(&clauses);
 
         let decision = self.decision.map(|it| decision::describe(&clauses, &runs, it));
 

@@ -39,5 +39,5 @@ pub fn deliver_blocking_messages(
             }
         }
     }
-    Ok(Schedule { stem, cycle: Vec::new() })
+    Ok(Schedule::without_loop(stem))
 }

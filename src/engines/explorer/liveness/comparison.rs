@@ -15,6 +15,7 @@ use super::{FairSearchOptions, OutcomeDetail};
 use bytemuck::cast_slice;
 use dedalus::program::{LocatedFact, NodeId, RelationId};
 use dedalus::schedule::Schedule;
+use itertools::Itertools;
 use search::system::SearchStop;
 use search::words::SliceInterner;
 use stepper::eval::store::FactId;
@@ -349,9 +350,7 @@ impl OutcomeReplayer<'_, '_> {
 
     /// Looks up interned facts, and sorts them.
     fn resolve_facts(&self, facts: &[LocatedFactId]) -> Vec<LocatedFact> {
-        let mut resolved: Vec<_> = facts.iter().map(|fact| fact.resolve(self.tables)).collect();
-        resolved.sort();
-        resolved
+        facts.iter().map(|fact| fact.resolve(self.tables)).sorted().collect()
     }
 }
 

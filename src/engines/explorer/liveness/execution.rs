@@ -23,6 +23,7 @@ use super::steps::{StepAction, Steps};
 use super::tables::FairTables;
 use dedalus::program::{AffectedMessages, Fault, LocatedFact, NodeId};
 use dedalus::schedule::{Delivered, Schedule, ScheduledStep};
+use itertools::Itertools;
 use network::{Envelope, Network, Outgoing};
 
 /// Beyond this many steps, clearing a channel checks the limits. A shorter run is finished even
@@ -84,7 +85,7 @@ impl<'t, 'p> PlanExecution<'t, 'p> {
                 }
             }
         }
-        Ok(Schedule { stem: self.schedule, cycle: Vec::new() })
+        Ok(Schedule::without_loop(self.schedule))
     }
 
     fn execute(&mut self, planned: &PlannedStep) -> Result<(), PlanError> {
@@ -309,9 +310,10 @@ fn describe_affected(
         return AffectedMessages::All;
     }
 
-    let mut facts: Vec<LocatedFact> = relevant(affected)
-        .map(|message| LocatedFact { node: message.to, fact: steps.fact(message.fact).clone() })
-        .collect();
-    facts.sort();
-    AffectedMessages::Only(facts)
+    AffectedMessages::Only(
+        relevant(affected)
+            .map(|message| LocatedFact { node: message.to, fact: steps.fact(message.fact).clone() })
+            .sorted()
+            .collect(),
+    )
 }

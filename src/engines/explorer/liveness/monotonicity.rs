@@ -73,7 +73,7 @@ pub fn treatments(
     let sensitive = timing_sensitive_relations(program, &polarities, can_fail, reductions.mutation);
     let targets = staging_targets(program, kept, reductions.mutation);
     let mut treatments = Vec::new();
-    for (relation, staged_as) in relation_ids(program).zip(targets) {
+    for (relation, staged_as) in program.relation_ids().zip(targets) {
         let is_absorbed = staged_as.is_some_and(|target| kept.contains(target));
         let is_sensitive = staged_as.is_some_and(|target| sensitive.contains(target));
         let is_early = allows_early_facts && is_absorbed && !is_sensitive;
@@ -108,9 +108,7 @@ pub fn treatments(
 /// "two nodes have decided differently". Continue a violating run with an idle step of each node
 /// and then fairly, and every snapshot of its loop violates the property too.
 pub fn needs_every_snapshot(program: &Program) -> bool {
-    let has_global_property = program.properties.iter().any(|property| program.is_global(property));
-    let can_observer_fail = program.observers.iter().any(|rule| rule.can_err);
-    if has_global_property && can_observer_fail {
+    if program.has_global_properties() && program.can_observers_err() {
         return true;
     }
     if !program.has(Feature::GlobalNever) {
@@ -123,16 +121,5 @@ pub fn needs_every_snapshot(program: &Program) -> bool {
         return true;
     }
     let growing = StepPolarities::new(program).growing;
-    program
-        .never_relations()
-        .any(|never| program.relation(never).observer && !growing.contains(never))
-}
-
-fn relation_ids(program: &Program) -> impl Iterator<Item = RelationId> {
-    RelationId::range(program.relations.len())
-}
-
-/// Returns whether the last column of a relation merges its values.
-fn is_lattice(program: &Program, relation: RelationId) -> bool {
-    program.relation(relation).lattice.is_some()
+    program.never_relations().any(|never| program.is_observer(never) && !growing.contains(never))
 }

@@ -26,6 +26,7 @@ use bytemuck::cast_slice;
 use dedalus::plant_bug;
 use dedalus::program::{Feature, LocatedFact, NodeId};
 use dedalus::schedule::Schedule;
+use itertools::Itertools;
 use rustc_hash::FxHashSet;
 use search::system::SearchStop;
 use search::words::SliceInterner;
@@ -80,10 +81,7 @@ impl StepOutputs {
 
     /// Returns the distinct outputs of some edges, sorted by node.
     fn distinct(tables: &FairTables<'_>, edges: &[LoopEdge]) -> Vec<Self> {
-        let mut outputs: Vec<Self> = edges.iter().map(|edge| Self::of_edge(tables, edge)).collect();
-        outputs.sort_unstable();
-        outputs.dedup();
-        outputs
+        edges.iter().map(|edge| Self::of_edge(tables, edge)).sorted_unstable().dedup().collect()
     }
 }
 

@@ -22,15 +22,14 @@ use super::ids::{MessageId, RelationSubset, StepId};
 use super::messages::MessageSource;
 use super::steps::StepAction;
 use super::tables::FairTables;
-use dedalus::program::{Program, RuleKind};
+use dedalus::program::Program;
 use search::system::SearchStop;
 
 /// Returns the relations whose messages travel on the network without any order.
 pub(super) fn unordered_messages(program: &Program) -> RelationSubset {
     let mut messages = RelationSubset::empty(program);
-    for rule in program.rules.iter().filter(|rule| rule.kind == RuleKind::Async) {
-        let relation = rule.head.relation;
-        if program.is_message(relation) && program.connection(relation).is_none() {
+    for relation in program.message_relations() {
+        if program.connection(relation).is_none() {
             messages.insert(relation);
         }
     }

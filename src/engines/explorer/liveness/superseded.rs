@@ -34,7 +34,7 @@ use super::tables::FairTables;
 use crate::reduction::ReductionBug;
 use dedalus::graph::reachable;
 use dedalus::plant_bug;
-use dedalus::program::{Feature, RelationId};
+use dedalus::program::Feature;
 use search::system::SearchStop;
 use semantics::mechanism::Mechanism;
 
@@ -68,7 +68,7 @@ impl FairTables<'_> {
         self.reductions.uses(Mechanism::SupersededMessages)
             && program.is_supported_by(supports)
             && !self.learned.orders_lasting
-            && RelationId::range(program.relations.len()).any(is_affected)
+            && program.relation_ids().any(is_affected)
     }
 
     /// Returns the messages that are still lasting after a step has received some copies, or `None`

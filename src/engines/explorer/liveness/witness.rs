@@ -51,7 +51,7 @@ pub(super) fn confirm_violation(
         return None;
     }
     let stem = run.steps().take(failing.index + 1).cloned().collect();
-    Some(Schedule { stem, cycle: Vec::new() })
+    Some(Schedule::without_loop(stem))
 }
 
 /// Returns a finite run for a goal that is violated in a state, or after steps from there that no

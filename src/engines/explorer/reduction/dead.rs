@@ -52,7 +52,7 @@
 
 use super::ReductionBug;
 use dedalus::plant_bug;
-use dedalus::program::{NodeId, Program, RelationId};
+use dedalus::program::{NodeId, Program};
 use rustc_hash::{FxHashMap, FxHashSet};
 use search::system::BufferId;
 use semantics::budget::{Bound, Budget};
@@ -146,9 +146,11 @@ impl DeadMessages {
             return None;
         }
 
-        let relations = RelationId::range(program.relations.len());
         Some(DeadMessages {
-            has_precedence: relations.map(|relation| program.has_precedence(relation)).collect(),
+            has_precedence: program
+                .relation_ids()
+                .map(|relation| program.has_precedence(relation))
+                .collect(),
             successors: vec![Vec::new(); may_drop.len()],
             may_drop,
             edges: FxHashSet::default(),

@@ -6,6 +6,7 @@
 use crate::reduction::symmetry::renamed;
 use dedalus::program::{AffectedMessages, Fact, Fault, LocatedFact, NodeId, Program, Value};
 use dedalus::schedule::{Delivered, ScheduledStep};
+use itertools::Itertools;
 use std::collections::BTreeMap;
 
 /// A permutation of values that maps nodes to nodes.
@@ -59,14 +60,13 @@ impl ValuePermutation<'_> {
     fn affected(&self, affected: AffectedMessages) -> AffectedMessages {
         match affected {
             AffectedMessages::All => AffectedMessages::All,
-            AffectedMessages::Only(messages) => {
-                let mut images: Vec<LocatedFact> = messages
+            AffectedMessages::Only(messages) => AffectedMessages::Only(
+                messages
                     .iter()
                     .map(|message| self.located(message.node, &message.fact))
-                    .collect();
-                images.sort();
-                AffectedMessages::Only(images)
-            }
+                    .sorted()
+                    .collect(),
+            ),
         }
     }
 

@@ -46,8 +46,7 @@ impl ObserverPolarities {
     pub(crate) fn new(program: &Program) -> Option<Self> {
         // A runtime error must not be missed. And a column that merges can be read with `exact`,
         // which is not monotone.
-        let forbids_subsumption =
-            |rule: &Rule| rule.can_err || program.relation(rule.head.relation).lattice.is_some();
+        let forbids_subsumption = |rule: &Rule| rule.can_err || program.merges(rule.head.relation);
         if program.observers.iter().any(forbids_subsumption) {
             return None;
         }
@@ -111,9 +110,6 @@ fn relevant_rules(program: &Program) -> Vec<&Rule> {
 /// Whether a rule keeps us from reading polarities off the signs of atoms. Everything that the
 /// relevant rules read then counts as both positive and negative.
 fn obscures_polarity(program: &Program, rule: &Rule) -> bool {
-    let names_round = rule.positive.iter().any(|atom| atom.time.is_some())
-        || rule.negative.iter().any(|atom| atom.time.is_some());
-    let negates_observer =
-        rule.negative.iter().any(|atom| program.relation(atom.relation).observer);
-    rule.head.is_aggregated() || names_round || negates_observer
+    let negates_observer = rule.negative.iter().any(|atom| program.is_observer(atom.relation));
+    rule.head.is_aggregated() || rule.names_round() || negates_observer
 }

@@ -58,7 +58,7 @@ pub(super) fn build(
 
     let mut stem = builder.reversed_steps;
     stem.reverse();
-    Ok(Schedule { stem, cycle: Vec::new() })
+    Ok(Schedule::without_loop(stem))
 }
 
 struct RunBuilder<'b, 'p> {

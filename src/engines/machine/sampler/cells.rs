@@ -10,8 +10,7 @@ use crate::steps::Machine;
 use dedalus::function::Function;
 use dedalus::program::rule::AggregateBehavior;
 use dedalus::program::{
-    Condition, Expr, Fact, HeadTerm, NegatedTerm, NodeId, Program, RelationId, Rule, Term, Value,
-    VariableId,
+    Condition, Expr, Fact, HeadTerm, NodeId, Program, RelationId, Rule, Value, VariableId,
 };
 use dedalus::sorts::Unifier;
 use rustc_hash::FxHashMap;
@@ -334,17 +333,11 @@ fn variables_in_columns(rule: &Rule) -> Vec<(RelationId, Vec<Option<VariableId>>
     });
     let mut atoms = vec![(rule.head.relation, head.collect())];
     for atom in &rule.positive {
-        let terms = atom.terms.iter().map(|term| match term {
-            Term::Variable(variable) => Some(*variable),
-            Term::Constant(_) | Term::Anonymous => None,
-        });
+        let terms = atom.terms.iter().map(|term| term.variable());
         atoms.push((atom.relation, terms.collect()));
     }
     for atom in &rule.negative {
-        let terms = atom.terms.iter().map(|term| match term {
-            NegatedTerm::Expr(expr) => source(expr),
-            NegatedTerm::Existential(_) => None,
-        });
+        let terms = atom.terms.iter().map(|term| source(term.expr()?));
         atoms.push((atom.relation, terms.collect()));
     }
     atoms

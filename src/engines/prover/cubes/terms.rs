@@ -7,8 +7,8 @@ use super::{Column, Cube, CubeComparison, Destructor, Operand, RelationAspect, o
 use crate::encoding::{PredicateCopy, StepEncoding};
 use crate::translate::sorts::overloaded;
 use crate::translate::{ClausalProgram, ClauseBody, ClauseLiteral, ValuePart, compare};
+use dedalus::program::Value;
 use dedalus::program::cube::Operand::{Constant, Plus, Remainder, Variable};
-use dedalus::program::{Comparator, Value};
 use smt::terms::{SmtTerm, Sort};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -175,7 +175,7 @@ impl<'t> CubeTerms<'t> {
 
     fn comparison(&self, (comparator, left, right): CubeComparison) -> Option<SmtTerm> {
         let (_, sort) = self.columns.get(&left.variable().or(right.variable())?)?;
-        let needs_order = !matches!(comparator, Comparator::Eq | Comparator::Ne);
+        let needs_order = comparator.is_ordering();
         if needs_order && *sort != Sort::Int {
             return None;
         }

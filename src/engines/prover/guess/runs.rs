@@ -96,7 +96,7 @@ impl RunTemplates<'_> {
     /// Whether a predicate is a derived relation of nodes, or history, and has no lattice.
     fn is_worth_guessing(&self, predicate: PredicateId) -> bool {
         let predicate = &self.rules[predicate];
-        predicate.relation.is_some_and(|id| self.program.relation(id).lattice.is_none())
+        predicate.relation.is_some_and(|id| !self.program.merges(id))
             && predicate.is_derived()
             && (predicate.is_local() || predicate.is_kept)
     }

@@ -76,7 +76,7 @@ pub(super) fn input_relations(
     };
 
     let mut relations = Vec::new();
-    for id in (0..program.relations.len() as u32).map(RelationId) {
+    for id in program.relation_ids() {
         let relation = program.relation(id);
         if program.is_free_input(id) && is_read(program, id) {
             let classes = classes_from_end(rules, id).take(relation.arity);
@@ -99,10 +99,7 @@ pub(super) fn classes_from_end(
 
 fn is_read(program: &Program, relation: RelationId) -> bool {
     let mut rules = program.rules_with_initial();
-    rules.any(|rule| {
-        rule.positive.iter().any(|atom| atom.relation == relation)
-            || rule.negative.iter().any(|atom| atom.relation == relation)
-    })
+    rules.any(|rule| rule.reads().any(|read| read == relation))
 }
 
 /// Returns the values in the rules of a program and in its first facts.

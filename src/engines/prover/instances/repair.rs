@@ -4,7 +4,7 @@
 use super::suggestions::Constraint;
 use super::{GeneratedInstance, InputFact, InstanceGenerator};
 use dedalus::program::{
-    Atom, Fact, HeadTerm, Premise, Program, RelationId, Rule, Term, Value, VariableId, When,
+    Atom, Fact, Premise, Program, RelationId, Rule, Term, Value, VariableId, When,
 };
 use rand::rngs::ChaCha8Rng;
 use rand::seq::{IndexedRandom as _, SliceRandom as _};
@@ -84,7 +84,7 @@ impl InstanceGenerator {
         let free_nodes = nodes.iter().filter(|node| !self.fixed_nodes.contains(node));
         for (&node, next_role) in free_nodes.zip(self.roles.iter().cycle()) {
             let original_role = self.roles.iter().find(|role| {
-                let membership = unary_fact(role.relation, node);
+                let membership = Fact::unary(role.relation, node);
                 let had_role = self.program.node_of(node).is_some() && role.members.contains(&node);
                 had_role && inputs.iter().any(|input| input.fact == membership)
             });
@@ -93,7 +93,7 @@ impl InstanceGenerator {
             let gives_it_a_role =
                 |input: &InputFact| self.is_role_fact(input) && *input.fact.values == [node];
             inputs.retain(|input| !gives_it_a_role(input));
-            let fact = unary_fact(role.relation, node);
+            let fact = Fact::unary(role.relation, node);
             inputs.insert(InputFact { node, when: When::Always, fact });
         }
     }
@@ -106,7 +106,7 @@ impl InstanceGenerator {
             inputs.retain(|input| input.fact.relation != ring);
             for (index, &node) in nodes.iter().enumerate() {
                 let successor = nodes[(index + 1) % nodes.len()];
-                let fact = unary_fact(ring, successor);
+                let fact = Fact::unary(ring, successor);
                 inputs.insert(InputFact { node, when: When::Always, fact });
             }
         }
@@ -217,14 +217,7 @@ impl Violation<'_> {
     }
 
     fn value_of(&self, variable: VariableId) -> Option<Value> {
-        let column = self.rule.head.terms.iter().position(|term| match term {
-            HeadTerm::Expr(expr) => expr.variables().eq([variable]),
-            HeadTerm::Aggregate(_) => false,
-        })?;
+        let column = self.rule.head.column_with_only(variable)?;
         Some(self.head.values[column])
     }
-}
-
-fn unary_fact(relation: RelationId, value: Value) -> Fact {
-    Fact { relation, values: [value].into() }
 }

@@ -277,7 +277,7 @@ impl InstanceGenerator {
             let facts = facts_of(&inputs, relation);
             let mut constraints = self.layouts(relation, &facts);
             // The facts of a lattice merge, so the other kinds would not mean what they say.
-            if self.program.relation(relation).lattice.is_none() {
+            if !self.program.merges(relation) {
                 constraints.extend(self.keys(relation, &facts));
                 constraints.extend(self.domains(relation, &facts));
                 for &target in relations.iter().filter(|&&target| target != relation) {
@@ -364,7 +364,7 @@ impl InstanceGenerator {
         target: RelationId,
         inputs: &BTreeSet<InputFact>,
     ) -> Vec<Constraint> {
-        if self.program.relation(target).lattice.is_some() {
+        if self.program.merges(target) {
             return Vec::new();
         }
         let (classes, target_classes) = (self.classes(id), self.classes(target));

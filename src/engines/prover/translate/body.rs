@@ -93,9 +93,7 @@ impl<'b, 'p> ClauseBuilder<'b, 'p> {
         ignored: &BTreeSet<RelationId>,
     ) -> Result<(), TranslationError> {
         let rule = self.rule;
-        if rule.positive.iter().any(|atom| atom.time.is_some())
-            || rule.negative.iter().any(|atom| atom.time.is_some())
-        {
+        if rule.names_round() {
             return Err(TranslationError::NumberedStep);
         }
         // Under an aggregate, a weaker body would give different results instead of more.
@@ -169,7 +167,7 @@ impl<'b, 'p> ClauseBuilder<'b, 'p> {
     /// straight back to the step that set them.
     fn is_worth_projecting(&self, relation: RelationId, is_wildcard: &[bool]) -> bool {
         let program = self.translator.program;
-        let rules = || program.rules.iter().filter(|rule| rule.head.relation == relation);
+        let rules = || program.operational_rules_for(relation);
         let is_mutable = rules().any(|rule| rule.kind == RuleKind::Inductive)
             && !rules().any(Rule::is_exact_persistence);
         let is_at_any_node =
@@ -221,7 +219,7 @@ impl<'b, 'p> ClauseBuilder<'b, 'p> {
 
         let read = self.predicate_to_read(relation);
         let lists_nodes = program.relation(relation).builtin;
-        if lists_nodes || program.environment.unlocated.contains(&relation) {
+        if lists_nodes || program.is_unlocated(relation) {
             arguments.remove(0);
         }
         let predicate = if lists_nodes { rules.node } else { read };
@@ -260,7 +258,7 @@ impl<'b, 'p> ClauseBuilder<'b, 'p> {
         if program.relation(relation).builtin {
             // This is `node(#N, M)`.
             classes = vec![NODES, NODES];
-        } else if program.environment.unlocated.contains(&relation) {
+        } else if program.is_unlocated(relation) {
             // The atom has a dummy location, which its predicate lacks.
             classes.insert(0, self.translator.classes.fresh());
         }
@@ -281,7 +279,7 @@ impl<'b, 'p> ClauseBuilder<'b, 'p> {
     /// A history rule sees the relations of nodes only at the node that takes the step. Returns
     /// that node, or `None` for other rules and relations.
     fn only_visible_node(&self, relation: RelationId) -> Option<SmtTerm> {
-        let belongs_to_nodes = !self.translator.program.relation(relation).observer;
+        let belongs_to_nodes = !self.translator.program.is_observer(relation);
         if self.viewpoint == Viewpoint::Observer && belongs_to_nodes {
             self.location.clone()
         } else {

@@ -57,7 +57,7 @@ impl Translator<'_> {
 
         // The first column of an observer relation need not be a node.
         let is_located = !relation.observer;
-        let has_first_column = !program.environment.unlocated.contains(&id);
+        let has_first_column = !program.is_unlocated(id);
         let first_class = if has_first_column && is_located { NODES } else { self.classes.fresh() };
         let mut classes: Vec<ClassIndex> =
             (0..relation.arity).map(|_| self.classes.fresh()).collect();

@@ -6,6 +6,7 @@ use super::sorts::{ClassIndex, Classes, NODES};
 use super::{Translator, shared};
 use super::{UninterpretedFunction, joins};
 use dedalus::function::Function;
+use dedalus::graph::reachable;
 use smt::terms::SmtTerm;
 use std::collections::BTreeSet;
 
@@ -59,13 +60,7 @@ fn unknown_classes(
     let maps = rules.constants.iter().filter(|constant| constant.value.compound().is_some());
     worklist.extend(maps.map(|constant| constant.class));
 
-    let mut unknown = BTreeSet::new();
-    while let Some(class) = worklist.pop() {
-        if unknown.insert(class) {
-            worklist.extend(classes.inner_classes(class).unwrap_or_default().values());
-        }
-    }
-    unknown
+    reachable(worklist, |class| classes.inner_classes(class).unwrap_or_default().into_values())
 }
 
 /// If one rule or fact of a relation has no translation, the axioms must say nothing about the

@@ -9,7 +9,7 @@ use crate::translate::rules::{PredicateId, predicate_of};
 use dedalus::program::cube::{
     Aspect, Cube, Destructor, NODE, Operand, RESTARTED, RankRule, RelationAspect,
 };
-use dedalus::program::{Comparator, Hint, RelationId};
+use dedalus::program::{Hint, RelationId};
 use itertools::Itertools as _;
 use std::collections::BTreeMap;
 
@@ -180,7 +180,7 @@ impl Translator<'_> {
             operands.extend([(left, class), (right, class)]);
             if is_arithmetic(left) || is_arithmetic(right) {
                 self.classes.mark_numeric(class);
-            } else if !matches!(comparator, Comparator::Eq | Comparator::Ne) {
+            } else if comparator.is_ordering() {
                 self.classes.mark_ordered(class);
             }
         }

@@ -47,7 +47,7 @@ pub(crate) fn relation_names(
     if relations.is_empty() {
         return "the state".to_string();
     }
-    relations.into_iter().map(|id| format!("`{}`", program.relation(id).name)).join(", ")
+    relations.into_iter().map(|id| program.quote_relation(id)).join(", ")
 }
 
 /// If a helper has the members of an aggregate, returns the relation of the rule with that

@@ -69,7 +69,7 @@ pub(crate) enum SerialNodes {
 /// serial here, then they are so in any network. That does not apply to the members of a role that
 /// `serial` names one by one, because it would not hold after `--const`.
 pub(crate) fn serial_nodes(program: &Program) -> SerialNodes {
-    let serial = program.node_ids().filter(|&id| program.is_serial(id));
+    let serial = program.serial_nodes();
     let serial: BTreeSet<Value> = serial.map(|id| program.node_value(id)).collect();
     let batching_roles = &program.premises.batching_roles;
     if !serial.is_empty() && serial.len() == program.nodes.len() && batching_roles.is_empty() {
@@ -100,8 +100,7 @@ pub(crate) fn named_nodes(program: &Program) -> BTreeSet<Value> {
 
     // `serial` singles out nodes unless it holds for all of them.
     if let SerialNodes::Some { .. } = serial_nodes(program) {
-        let serial = program.node_ids().filter(|&node| program.is_serial(node));
-        named.extend(serial.map(|node| program.node_value(node)));
+        named.extend(program.serial_nodes().map(|node| program.node_value(node)));
     }
 
     // A counterexample is replayed with the same `--faulty`, so the nodes that it names must exist.

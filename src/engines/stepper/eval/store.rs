@@ -165,7 +165,7 @@ mod tests {
             for i in 0..200 {
                 let symbol = Value::Symbol(SymbolId(i as u32));
                 facts.push(Fact { relation, values: [Value::Int(i)].into() });
-                facts.push(Fact { relation, values: [symbol].into() });
+                facts.push(Fact::unary(relation, symbol));
                 facts.push(Fact { relation, values: [Value::Int(i), Value::Int(-i)].into() });
             }
         }

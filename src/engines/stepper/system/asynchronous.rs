@@ -158,7 +158,7 @@ impl<'p> AsynchronousSystem<'p> {
         let has_pumped_causal_messages =
             pumped_relations.any(|relation| program.is_causal(relation));
 
-        let is_observed = program.properties.iter().any(|property| program.is_global(property));
+        let is_observed = program.has_global_properties();
         let has_history = is_observed && !program.environment.history.is_empty();
         Self {
             program,

@@ -107,16 +107,12 @@ impl LocalSteps {
         let mut evaluator = Dataflow::new(program, budget.clone());
         let states = LocalStateTable::for_all_nodes(program, &mut evaluator);
 
-        let is_local = |&relation: &RelationId| !program.relation(relation).observer;
+        let is_local = |&relation: &RelationId| !program.is_observer(relation);
         let carried = evaluator.carried_relations().iter();
         let is_durable = carried.map(|relation| program.durable.contains(relation)).collect();
 
-        let mut misplaced_timers = Vec::new();
-        for &timer in &program.environment.timers {
-            if let Some(rule) = program.misplacing_rule(timer) {
-                misplaced_timers.push((timer, rule));
-            }
-        }
+        let misplaced = |&timer: &RelationId| Some((timer, program.misplacing_rule(timer)?));
+        let misplaced_timers = program.environment.timers.iter().filter_map(misplaced).collect();
 
         LocalSteps {
             evaluator,

@@ -2,7 +2,7 @@
 //! cycles reveal counters.
 
 use crate::persistence;
-use crate::ranges::{Ranges, mirrored, unbounded_variables};
+use crate::ranges::{Ranges, unbounded_variables};
 use dedalus::function::Function;
 use dedalus::lattice::Lattice;
 use dedalus::program::rule::{AggregateBehavior, BinaryOperator, Comparator};
@@ -110,7 +110,7 @@ impl ValueFlowGraph {
 
         // From the columns of the body to variables. Inputs and bounded variables have finitely
         // many values, so they need no edges.
-        for atom in rule.positive.iter().filter(|atom| !program.relation(atom.relation).is_edb()) {
+        for atom in rule.positive.iter().filter(|atom| !program.is_edb(atom.relation)) {
             for (column, &term) in atom.terms.iter().enumerate() {
                 if let Term::Variable(variable) = term
                     && !ranges.is_finite(variable)
@@ -197,7 +197,7 @@ fn is_natural(rule: &Rule, expr: &Expr) -> bool {
     rule.conditions.iter().any(|condition| {
         let Condition::Compare { comparator, left, right, .. } = condition else { return false };
         excludes_negatives(left, *comparator, right)
-            || excludes_negatives(right, mirrored(*comparator), left)
+            || excludes_negatives(right, comparator.mirrored(), left)
     })
 }
 
@@ -261,9 +261,9 @@ fn sources_of_term(ranges: &Ranges, term: &HeadTerm) -> Vec<Source> {
     if let AggregateBehavior::Best(_) = aggregate.function.behavior() {
         return vec![Source::harmless(aggregate.variable)];
     }
-    let inputs = std::iter::once(&aggregate.variable).chain(&aggregate.keys);
-    inputs
-        .map(|&variable| Source { variable, grows: !ranges.is_finite(variable), nesting: 0 })
+    aggregate
+        .variables()
+        .map(|variable| Source { variable, grows: !ranges.is_finite(variable), nesting: 0 })
         .collect()
 }
 

@@ -17,15 +17,14 @@
 //! It is not sufficient that each function preserves joins. `let_in(S) :- batch(S), key in S` uses
 //! S twice. It derives everything that arrives together with the key.
 
-use super::thresholds::{condition_mentions, mentions};
+use super::thresholds::condition_mentions;
 use crate::dependency::Dependencies;
 use crate::idempotence::can_be_kept;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::function::Function;
 use dedalus::lattice::Lattice;
 use dedalus::program::{
-    Condition, Expr, HeadTerm, NegatedTerm, Pattern, Program, RelationId, Rule, RuleKind, Term,
-    VariableId,
+    Condition, Expr, HeadTerm, Pattern, Program, RelationId, Rule, RuleKind, Term, VariableId,
 };
 
 /// Whether a rule reads a positive atom distributively. `index` is its position in
@@ -115,17 +114,13 @@ fn distributes(rule: &Rule, merged: VariableId, lattice: &Lattice) -> bool {
         uses += 1;
     }
 
-    for term in rule.negative.iter().flat_map(|atom| &atom.terms) {
-        if let NegatedTerm::Expr(expr) = term
-            && mentions(expr, merged)
-        {
-            return false;
-        }
+    if rule.negated_exprs().any(|expr| expr.mentions(merged)) {
+        return false;
     }
 
     for term in &rule.head.terms {
         let HeadTerm::Expr(expr) = term else { return false };
-        if mentions(expr, merged) && expr.morphism_result(merged, lattice).is_none() {
+        if expr.mentions(merged) && expr.morphism_result(merged, lattice).is_none() {
             return false;
         }
         uses += expr.variables().filter(|&variable| variable == merged).count();
@@ -137,11 +132,11 @@ fn distributes(rule: &Rule, merged: VariableId, lattice: &Lattice) -> bool {
 /// part distributively.
 fn takes_apart(rule: &Rule, condition: &Condition, merged: VariableId, lattice: &Lattice) -> bool {
     let Condition::Member { pattern, value, each, .. } = condition else { return false };
-    let is_merged = |expr: &Expr| matches!(expr, Expr::Variable(variable) if *variable == merged);
+    let is_merged = |expr: &Expr| expr.variable() == Some(merged);
 
     // An element of a set.
     if is_merged(value) && *each {
-        return !pattern.exprs().into_iter().any(|expr| mentions(expr, merged));
+        return !pattern.exprs().into_iter().any(|expr| expr.mentions(merged));
     }
 
     // An entry of a map.
@@ -179,5 +174,5 @@ fn takes_apart(rule: &Rule, condition: &Condition, merged: VariableId, lattice: 
 
 /// Whether a rule reads a variable after it is bound.
 fn is_used(rule: &Rule, variable: VariableId) -> bool {
-    rule.exprs().any(|expr| mentions(expr, variable))
+    rule.exprs().any(|expr| expr.mentions(variable))
 }

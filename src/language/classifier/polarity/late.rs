@@ -114,7 +114,7 @@ impl<'p> GuardSearch<'p> {
 
     /// Returns for each negated atom of a rule whether it is late.
     fn late_guards(&self, rule: &Rule) -> Vec<bool> {
-        let merges = self.program.relation(rule.head.relation).lattice.is_some();
+        let merges = self.program.merges(rule.head.relation);
         match symbolic_head(rule) {
             Some(head) if !merges => rule
                 .negative
@@ -267,20 +267,13 @@ fn symbolic_body(rule: &Rule, atom: &SymbolicAtom) -> Option<Vec<SymbolicAtom>> 
 /// shows them. Returns `None` if the two have different constants in one place.
 fn match_head(rule: &Rule, atom: &SymbolicAtom) -> Option<Vec<Option<Symbol>>> {
     // A computed value matches anything.
-    let as_term = |expr: &Expr| match expr {
-        Expr::Constant(value) => Term::Constant(*value),
-        Expr::Variable(variable) => Term::Variable(*variable),
-        _ => Term::Anonymous,
-    };
     let node = match &rule.head.destination {
         Destination::Here => rule.location.unwrap_or(Term::Anonymous),
-        Destination::At(expr) => as_term(expr),
+        Destination::At(expr) => expr.to_term(),
         Destination::Everywhere => Term::Anonymous,
     };
-    let columns = rule.head.terms.iter().map(|term| match term {
-        HeadTerm::Expr(expr) => as_term(expr),
-        HeadTerm::Aggregate(_) => Term::Anonymous,
-    });
+    let columns =
+        rule.head.terms.iter().map(|term| term.expr().map_or(Term::Anonymous, Expr::to_term));
 
     let mut bindings = vec![None; rule.variables.len()];
     for (term, &value) in std::iter::once(node).chain(columns).zip(&atom.values) {

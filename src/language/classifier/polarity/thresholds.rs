@@ -28,7 +28,6 @@
 //! If r has several rules, a group can have a row from each, and a literal holds as soon as one row
 //! satisfies it. For sums, only the existence of a row matters, because terms may be negative.
 
-use crate::ranges::mirrored;
 use dedalus::program::rule::{AggregateBehavior, Comparator};
 use dedalus::program::{
     Condition, Destination, Expr, HeadTerm, NegatedTerm, Program, RelationId, Rule, RuleKind, Term,
@@ -162,7 +161,7 @@ fn use_of_variable(
     // A threshold must not move, so it may not come from a value column itself.
     let moving = value_variables(columns, rule);
     let is_threshold = |expr: &Expr| expr.variables().all(|used| !moving.contains(&used));
-    let is_variable = |expr: &Expr| matches!(expr, Expr::Variable(used) if *used == variable);
+    let is_variable = |expr: &Expr| expr.variable() == Some(variable);
 
     let mut usage = ValueUse::Group;
     for condition in
@@ -174,7 +173,7 @@ fn use_of_variable(
         let comparator = if is_variable(left) && is_threshold(right) {
             *comparator
         } else if is_variable(right) && is_threshold(left) {
-            mirrored(*comparator)
+            comparator.mirrored()
         } else {
             return ValueUse::Rows;
         };
@@ -194,21 +193,14 @@ fn use_of_variable(
 
 /// Whether a variable of a positive atom occurs in any further atom, column or location.
 fn is_used_outside_conditions(rule: &Rule, variable: VariableId) -> bool {
-    let terms = rule.positive.iter().flat_map(|atom| &atom.terms).chain(&rule.location);
+    let terms = rule.positive_terms().chain(&rule.location);
     let is_joined = terms.filter(|&&term| term == Term::Variable(variable)).count() > 1;
 
-    let mut negated_terms = rule.negative.iter().flat_map(|atom| &atom.terms);
-    let is_negated = negated_terms
-        .any(|term| matches!(term, NegatedTerm::Expr(expr) if mentions(expr, variable)));
+    let is_negated = rule.negated_exprs().any(|expr| expr.mentions(variable));
 
     let is_destination =
-        matches!(&rule.head.destination, Destination::At(expr) if mentions(expr, variable));
-    let is_in_head = rule.head.terms.iter().any(|term| match term {
-        HeadTerm::Expr(expr) => mentions(expr, variable),
-        HeadTerm::Aggregate(aggregate) => {
-            aggregate.variable == variable || aggregate.keys.contains(&variable)
-        }
-    });
+        matches!(&rule.head.destination, Destination::At(expr) if expr.mentions(variable));
+    let is_in_head = rule.head.variables().any(|used| used == variable);
 
     is_joined || is_negated || is_destination || is_in_head
 }
@@ -226,14 +218,10 @@ fn value_variables(columns: &[Option<ValueColumn>], rule: &Rule) -> Vec<Variable
     variables
 }
 
-pub(super) fn mentions(expr: &Expr, variable: VariableId) -> bool {
-    expr.variables().any(|used| used == variable)
-}
-
 /// Whether a condition reads a variable or assigns to it. A pattern that only binds it does not
 /// count.
 pub(super) fn condition_mentions(condition: &Condition, variable: VariableId) -> bool {
-    let is_in = |expr: &Expr| mentions(expr, variable);
+    let is_in = |expr: &Expr| expr.mentions(variable);
     match condition {
         Condition::Compare { left, right, .. } => is_in(left) || is_in(right),
         Condition::Bind { variable: assigned, value, .. } => *assigned == variable || is_in(value),

@@ -19,6 +19,10 @@ fn class(text: &str) -> Class {
     classified(text).0
 }
 
+fn kinds_of(reasons: &[(Class, ExclusionKind, String)]) -> Vec<ExclusionKind> {
+    reasons.iter().map(|&(_, kind, _)| kind).collect()
+}
+
 const GUARDED: &str = "p(X)@async :- e(X); p(X)@next :- p(X); e(#n1, a); nodes n1;";
 
 #[test]
@@ -74,7 +78,7 @@ fn facts_at_one_with_exact_persistence_are_static() {
     let not_at_one = "e(X)@next :- e(X); e(#n1, a)@2; q(X) :- e(X), notin e(b);";
     let (class, reasons) = classified(not_at_one);
     assert_eq!(class, Class::Dedalus);
-    let kinds: Vec<ExclusionKind> = reasons.iter().map(|r| r.1).collect();
+    let kinds = kinds_of(&reasons);
     assert!(
         kinds.contains(&ExclusionKind::EventFact) && kinds.contains(&ExclusionKind::NegatedIdb),
         "{kinds:?}"
@@ -85,13 +89,13 @@ fn facts_at_one_with_exact_persistence_are_static() {
 fn a_declared_event_relation_is_a_reason_without_facts() {
     let (class, reasons) = classified("event e; nodes n1; q(X) :- e(X);");
     assert_eq!(class, Class::Dedalus);
-    assert_eq!(reasons.iter().map(|r| r.1).collect::<Vec<_>>(), [ExclusionKind::EventRelation]);
+    assert_eq!(kinds_of(&reasons), [ExclusionKind::EventRelation]);
 }
 
 #[test]
 fn negating_an_event_relation_is_no_negation_of_an_idb_relation() {
     let (_, reasons) = classified("event e; f(#n1, a); q(X) :- f(X), notin e(X);");
-    assert_eq!(reasons.iter().map(|r| r.1).collect::<Vec<_>>(), [ExclusionKind::EventRelation]);
+    assert_eq!(kinds_of(&reasons), [ExclusionKind::EventRelation]);
 }
 
 #[test]
@@ -204,7 +208,7 @@ fn the_garbage_collector_as_printed_is_not_in_dedalus_s() {
         garbage(X) :- addr(X), notin reach(X);";
     let (class, reasons) = classified(printed);
     assert_eq!(class, Class::Dedalus);
-    let kinds: Vec<ExclusionKind> = reasons.iter().map(|r| r.1).collect();
+    let kinds = kinds_of(&reasons);
     assert_eq!(kinds.iter().filter(|k| **k == ExclusionKind::UnguardedAsync).count(), 1);
     let repaired = format!("{printed} addr(X)@next :- addr(X);");
     assert_eq!(self::class(&repaired), Class::DedalusS);

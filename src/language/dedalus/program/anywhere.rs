@@ -44,9 +44,7 @@ fn missing_location(program: &Program, relation: RelationId, span: Span) -> Diag
 
     // A definition such as `idle() :- notin busy();` may be meant for the whole network.
     let negation = program
-        .rules
-        .iter()
-        .filter(|rule| rule.head.relation == relation)
+        .operational_rules_for(relation)
         .filter(|rule| rule.kind == RuleKind::Deductive && rule.location.is_none())
         .flat_map(|rule| &rule.negative)
         .find(|atom| !program.is_helper(atom.relation));

@@ -62,7 +62,7 @@ fn apply(clause: &Rule, arguments: &[Value]) -> Result<Option<Value>, RuntimeErr
 /// Matches the arguments against the parameters, which may be constants or repeated variables.
 fn bind_parameters(clause: &Rule, arguments: &[Value]) -> Option<Binding> {
     let mut binding: Binding = vec![None; clause.variables.len()];
-    let parameters = clause.positive.iter().flat_map(|atom| &atom.terms);
+    let parameters = clause.positive_terms();
     for (&parameter, &argument) in parameters.zip(arguments) {
         let expected = match parameter {
             Term::Constant(value) => value,

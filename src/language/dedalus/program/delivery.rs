@@ -1,7 +1,7 @@
 //! Restrictions on deliveries and steps (semantics §2). They are part of the instance, like the
 //! nodes.
 
-use super::{DeliveryOrder, Fact, NodeId, Program, RelationId, RuleKind, Value};
+use super::{DeliveryOrder, Fact, NodeId, Program, RelationId, Value};
 use crate::source::Span;
 use itertools::Itertools;
 use serde::{Deserialize, Serialize};
@@ -83,6 +83,11 @@ impl Program {
         self.delivery.serial.get(node.index()) == Some(&true)
     }
 
+    /// Iterates over the nodes that are [serial](Self::is_serial).
+    pub fn serial_nodes(&self) -> impl Iterator<Item = NodeId> {
+        self.node_ids().filter(|&node| self.is_serial(node))
+    }
+
     /// Returns the number of the connection on which messages of a relation travel. Messages on one
     /// connection from one node to another arrive in the order in which they were sent. Returns
     /// `None` if the messages have no order.
@@ -152,9 +157,7 @@ impl Program {
         self.delivery.sorted_sends.iter().any(|sorted| {
             let listed = sorted.relations();
             let connection = self.connection(listed[0]);
-            let sending = self.rules.iter().filter(|rule| rule.kind == RuleKind::Async);
-            let mut sent = sending.map(|rule| rule.head.relation);
-            sent.any(|relation| {
+            self.async_heads().any(|relation| {
                 self.connection(relation) == connection && !listed.contains(&relation)
             })
         })

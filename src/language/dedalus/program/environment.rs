@@ -10,10 +10,10 @@
 //!
 //! The simulator and the searches interpret the facts of these helpers instead of sending them.
 
-use super::RuleId;
 use super::{
     Fact, NodeId, Program, PropertyKind, RelationId, RelationKind, Rule, RuleKind, Value, When,
 };
+use super::{Feature, RuleId};
 use crate::source::Span;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -187,6 +187,11 @@ impl Program {
         self.environment.inputs.iter().position(|rule| rule.offer == offer)
     }
 
+    /// Returns whether a relation is the head of a `may` or `must` rule.
+    pub fn takes_input(&self, relation: RelationId) -> bool {
+        self.environment.inputs.iter().any(|rule| rule.relation == relation)
+    }
+
     /// Returns the fact that a node gets if it takes this offer of a `may` rule.
     ///
     /// # Panics
@@ -217,6 +222,11 @@ impl Program {
         self.environment.history.contains(&relation)
     }
 
+    /// Returns whether a relation is one of [`Environment::unlocated`].
+    pub fn is_unlocated(&self, relation: RelationId) -> bool {
+        self.environment.unlocated.contains(&relation)
+    }
+
     /// Returns whether a relation was generated to evaluate part of an observer rule within the
     /// step of a node (semantics §3, *The same moment*). Although nodes derive it, it does not
     /// belong to the protocol, and users never see its facts.
@@ -243,7 +253,7 @@ impl Program {
     /// Returns whether the program declares `timely`, and has a liveness property or an output.
     /// Only those depend on which runs are fair.
     pub fn is_timely(&self) -> bool {
-        let has_liveness = self.properties.iter().any(|property| property.kind.is_eventual());
+        let has_liveness = self.has(Feature::Finally);
         self.environment.timely && (has_liveness || !self.outputs.is_empty())
     }
 
@@ -268,10 +278,10 @@ impl Program {
 
     /// Returns whether a relation has `may` or `must` rules, and no others.
     pub fn is_derived_only_from_offers(&self, relation: RelationId) -> bool {
-        let is_offered = self.environment.inputs.iter().any(|rule| rule.relation == relation);
+        let is_offered = self.takes_input(relation);
         let copies_offer =
             |rule: &Rule| rule.positive.iter().any(|atom| self.input_rule(atom.relation).is_some());
-        let mut rules = self.rules.iter().filter(|rule| rule.head.relation == relation);
+        let mut rules = self.operational_rules_for(relation);
         is_offered && rules.all(copies_offer)
     }
 
@@ -300,7 +310,7 @@ impl Program {
         for (id, relation) in RelationId::enumerate(&self.relations) {
             if relation.builtin {
                 for &member in &self.nodes {
-                    facts.push(Fact { relation: id, values: [member].into() });
+                    facts.push(Fact::unary(id, member));
                 }
             }
         }

@@ -18,6 +18,19 @@ pub struct Fact {
     pub values: Box<[Value]>,
 }
 
+impl Fact {
+    /// Creates a fact with one column.
+    pub fn unary(relation: RelationId, value: Value) -> Self {
+        Fact { relation, values: [value].into() }
+    }
+
+    /// Drops the first column, in which a fact of a global snapshot has its location.
+    #[must_use]
+    pub fn without_location(&self) -> Self {
+        Fact { relation: self.relation, values: self.values[1..].into() }
+    }
+}
+
 /// A fact with the node at which it holds, or to which it is sent.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct LocatedFact {

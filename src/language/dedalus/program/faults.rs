@@ -1,6 +1,7 @@
 //! The faults of a step, and limits on the faults of a run (semantics §5).
 
 use super::{LocatedFact, NodeId, Program};
+use itertools::Itertools;
 use serde::{Deserialize, Serialize};
 
 /// A fault of a step (semantics §5).
@@ -65,9 +66,7 @@ impl AffectedMessages {
     /// Formats the list that follows a fault in a schedule. It is left out if all are affected.
     fn show(&self, program: &Program) -> String {
         let AffectedMessages::Only(messages) = self else { return String::new() };
-        let messages: Vec<String> =
-            messages.iter().map(|message| program.show_fact(message.node, &message.fact)).collect();
-        format!("{{{}}}", messages.join(", "))
+        format!("{{{}}}", messages.iter().map(|message| message.show(program)).join(", "))
     }
 }
 

@@ -5,7 +5,7 @@
 //! `coordinate` search among them. Relations are named instead of numbered, so that a set applies
 //! to each valuation of a program with unknown inputs.
 
-use super::{DeliveryOrder, NodeId, Program, RelationId, RuleKind};
+use super::{DeliveryOrder, NodeId, Program, RelationId};
 use itertools::Itertools;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -78,8 +78,7 @@ pub fn causal_messages(guarantees: &Guarantees) -> BTreeSet<&str> {
 impl Program {
     /// Returns the relations whose facts travel on the network.
     pub fn message_relations(&self) -> BTreeSet<RelationId> {
-        let sending = self.rules.iter().filter(|rule| rule.kind == RuleKind::Async);
-        sending.map(|rule| rule.head.relation).filter(|&id| self.is_message(id)).collect()
+        self.async_heads().filter(|&id| self.is_message(id)).collect()
     }
 
     /// Returns the guarantees that the program declares. A connection is left out if causal order
@@ -100,8 +99,7 @@ impl Program {
             }
         }
 
-        let serial = self.node_ids().filter(|&node| self.is_serial(node));
-        guarantees.extend(serial.map(Guarantee::Serial));
+        guarantees.extend(self.serial_nodes().map(Guarantee::Serial));
         for (short, long) in &self.delivery.durations {
             guarantees.insert(Guarantee::Shorter(name(short), name(long)));
         }

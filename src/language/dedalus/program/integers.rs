@@ -6,10 +6,9 @@
 //! further relations, so that a single rule explains each error. Locations do not count as columns
 //! in either spelling.
 
-use super::rule::{AggregateBehavior, Comparator};
+use super::rule::AggregateBehavior;
 use super::{
-    Condition, Destination, Expr, HeadTerm, NegatedTerm, Premise, Program, Relation, RelationId,
-    Rule, Term,
+    Condition, Destination, Expr, HeadTerm, Premise, Program, Relation, RelationId, Rule, Term,
 };
 use crate::function::Function;
 
@@ -85,8 +84,8 @@ impl IntegerColumns {
         };
         for condition in &mut rule.conditions {
             if let Condition::Compare { comparator, left, right, checked, .. } = condition {
-                let is_ordering = !matches!(comparator, Comparator::Eq | Comparator::Ne);
-                *checked = is_ordering && (must_be_integer(left) || must_be_integer(right));
+                *checked =
+                    comparator.is_ordering() && (must_be_integer(left) || must_be_integer(right));
             }
         }
         rule.can_err = can_fail(rule);
@@ -139,9 +138,7 @@ fn can_fail(rule: &Rule) -> bool {
         Condition::Bind { value, .. } => value.computes(),
         Condition::Member { .. } => true,
     });
-    let mut negated_terms = rule.negative.iter().flat_map(|atom| &atom.terms);
-    let in_negation =
-        negated_terms.any(|term| matches!(term, NegatedTerm::Expr(expr) if expr.computes()));
+    let in_negation = rule.negated_exprs().any(Expr::computes);
     let in_head = rule.head.terms.iter().any(|term| match term {
         HeadTerm::Expr(expr) => expr.computes(),
         HeadTerm::Aggregate(aggregate) => {
@@ -156,7 +153,7 @@ fn can_fail(rule: &Rule) -> bool {
 /// `size(S) + N`, that is only `N`.
 fn arithmetic_operands(rule: &Rule) -> Vec<bool> {
     let mut is_operand = vec![false; rule.variables.len()];
-    let operands = rule.exprs().flat_map(Expr::subexpressions).flat_map(|expr| match expr {
+    let operands = rule.subexpressions().flat_map(|expr| match expr {
         Expr::Negate(operand) => vec![&**operand],
         Expr::Binary(_, left, right) => vec![&**left, &**right],
         Expr::Apply(Function::Range, ends) => ends.iter().collect(),
@@ -167,10 +164,8 @@ fn arithmetic_operands(rule: &Rule) -> Vec<bool> {
             is_operand[variable] = true;
         }
     }
-    for term in &rule.head.terms {
-        if let HeadTerm::Aggregate(aggregate) = term
-            && aggregate.function.behavior() == AggregateBehavior::Arithmetic
-        {
+    for aggregate in rule.head.aggregates() {
+        if aggregate.function.behavior() == AggregateBehavior::Arithmetic {
             is_operand[aggregate.variable] = true;
         }
     }

@@ -235,7 +235,7 @@ impl Program {
         let show = |value| self.show_value(value);
         let mut tested = BTreeSet::new();
         for rule in self.rules_and_observers() {
-            for part in rule.exprs().flat_map(Expr::subexpressions) {
+            for part in rule.subexpressions() {
                 let Expr::Apply(Function::UserDefined(function), _) = part else { continue };
                 let is_first_call = tested.insert(&function.name);
                 if is_first_call

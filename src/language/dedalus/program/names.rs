@@ -1,9 +1,16 @@
 //! Formats values, nodes and facts as the program spells them (interface, *JSON*).
 
-use super::{Constant, Fact, NodeId, Program, RelationId, Spelling, Value};
+use super::{Constant, Fact, LocatedFact, NodeId, Program, RelationId, Spelling, Value};
 use itertools::Itertools;
 use std::fmt::Write as _;
 use syntax::ast::TermKind;
+
+impl LocatedFact {
+    /// Formats it with [`Program::show_fact`].
+    pub fn show(&self, program: &Program) -> String {
+        program.show_fact(self.node, &self.fact)
+    }
+}
 
 impl Program {
     /// Returns a value in a form that does not depend on the symbol table of this program.
@@ -25,6 +32,26 @@ impl Program {
     /// Formats the name of a node.
     pub fn show_node(&self, node: NodeId) -> String {
         self.show_value(self.node_value(node))
+    }
+
+    /// Formats the names of some nodes.
+    pub fn show_nodes<'n>(&self, nodes: impl IntoIterator<Item = &'n NodeId>) -> Vec<String> {
+        nodes.into_iter().map(|&node| self.show_node(node)).collect()
+    }
+
+    /// Formats the names of all nodes.
+    pub fn node_names(&self) -> Vec<String> {
+        self.node_ids().map(|node| self.show_node(node)).collect()
+    }
+
+    /// Returns the names of some relations.
+    pub fn relation_names(&self, relations: &[RelationId]) -> Vec<String> {
+        relations.iter().map(|&id| self.relation(id).name.clone()).collect()
+    }
+
+    /// Returns the name of a relation between backticks.
+    pub fn quote_relation(&self, relation: RelationId) -> String {
+        format!("`{}`", self.relation(relation).name)
     }
 
     /// Formats a fact with its location: `r(#n1, a, 2)` in the hash spelling, `r(n1, a, 2)` in the
@@ -57,7 +84,7 @@ impl Program {
 
         let name = &self.relation(fact.relation).name;
         match fact.values.split_first() {
-            Some((_, columns)) if self.environment.unlocated.contains(&fact.relation) => {
+            Some((_, columns)) if self.is_unlocated(fact.relation) => {
                 let columns = columns.iter().map(|&value| self.show_value(value)).join(", ");
                 format!("{name}({columns})")
             }

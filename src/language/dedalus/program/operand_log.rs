@@ -5,6 +5,7 @@
 
 use super::{Expr, Value};
 use crate::function::{Callable, Declared, Function, RuntimeError, UserFunction};
+use itertools::Itertools;
 use rustc_hash::FxHashSet;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
@@ -24,9 +25,7 @@ impl OperandLog {
     /// Returns the entries so far. They are sorted, so their order does not depend on threads.
     pub fn entries(&self) -> Vec<Vec<Value>> {
         let entries = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        let mut sorted: Vec<Vec<Value>> = entries.iter().cloned().collect();
-        sorted.sort_unstable();
-        sorted
+        entries.iter().cloned().sorted_unstable().collect()
     }
 
     /// Returns an expression that records the values of `operands`, and has the value of the first.

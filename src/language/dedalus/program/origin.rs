@@ -145,7 +145,7 @@ impl Program {
 
     /// Iterates over the generated relations.
     pub fn helpers(&self) -> impl Iterator<Item = RelationId> + Clone {
-        RelationId::range(self.relations.len()).filter(|&id| self.is_helper(id))
+        self.relation_ids().filter(|&id| self.is_helper(id))
     }
 
     /// Returns what a helper is for, if it serves a particular relation.

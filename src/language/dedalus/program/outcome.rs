@@ -3,7 +3,7 @@
 //! Each is among the properties, as `finally never` of a generated relation that collects the
 //! differences between the two sides.
 
-use super::{Program, Promise, Property, RelationId, RuleKind, Value};
+use super::{Program, Promise, Property, RelationId, Value};
 use itertools::Itertools as _;
 use serde::{Deserialize, Serialize};
 
@@ -54,10 +54,8 @@ impl Program {
             self.properties.iter().partition(|property| {
                 property.promise.is_some() || self.stated_outcome(property.relation).is_some()
             });
-        let sent = self.rules.iter().filter(|rule| rule.kind == RuleKind::Async);
         let goals = declared.iter().map(|property| property.relation);
-        let roots =
-            self.compared_relations().chain(goals).chain(sent.map(|rule| rule.head.relation));
+        let roots = self.compared_relations().chain(goals).chain(self.async_heads());
         let is_needed = self.cone_of_influence(roots);
 
         let steps =

@@ -96,7 +96,7 @@ impl<'p> Placement<'p> {
         for given in &self.program.facts {
             let relation = given.fact.relation;
             self.holds_at[relation].add(NodeMask::single(given.node));
-            if self.program.relation(relation).is_edb() {
+            if self.program.is_edb(relation) {
                 let columns = &mut self.nodes_in_columns[relation];
                 columns.resize(given.fact.values.len(), NodeMask::NONE);
                 for (column, &value) in columns.iter_mut().zip(&given.fact.values) {

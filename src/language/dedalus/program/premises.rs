@@ -203,7 +203,7 @@ impl Program {
     /// Returns the observer relations on which no property, assumption or rule of a node depends.
     /// Unless a hint or a rank reads them, most of them are errors.
     pub fn spare_observers(&self) -> BTreeSet<RelationId> {
-        let properties = self.properties.iter().map(|property| property.relation);
+        let properties = self.property_relations();
         let in_rounds = ["pre", "post"].into_iter().filter_map(|name| self.relation_named(name));
         let in_rules = self.rules.iter().flat_map(Rule::reads).chain(self.premises.read_by_rules());
         let is_needed = self.cone_of_influence(properties.chain(in_rounds).chain(in_rules));
@@ -227,7 +227,7 @@ impl Program {
     /// Marks the relations that nodes keep, send or take as inputs, and all that these depend on.
     /// No property, lemma or output adds to them.
     pub fn protocol_relations(&self) -> Vec<bool> {
-        let acting = self.rules.iter().filter(|rule| rule.kind != RuleKind::Deductive);
+        let acting = self.temporal_rules();
         let heads = acting.map(|rule| rule.head.relation);
         self.cone_of_influence(heads.filter(|&id| !self.checks_declaration(id)))
     }
@@ -266,14 +266,19 @@ impl Program {
         let written = self.premises.facts.iter().map(|given| (given.fact.relation, given.when));
         let computed = self.premises.initial.iter().map(|rule| (rule.head.relation, When::Step(1)));
         let lasting = self.premises.lasting.iter().map(|&relation| (relation, When::Always));
-        let derived = written.chain(computed).filter(|&(id, _)| !self.relation(id).is_edb());
+        let derived = written.chain(computed).filter(|&(id, _)| !self.is_edb(id));
         derived.chain(lasting)
+    }
+
+    /// Returns whether a relation occurs in [`Self::given_in_any_instance`].
+    pub fn is_given_in_any_instance(&self, id: RelationId) -> bool {
+        self.given_in_any_instance().any(|(relation, _)| relation == id)
     }
 
     /// Returns for each relation whether it has the same facts in all steps, because it is a static
     /// input, or because deductive rules derive it from such relations.
     pub fn static_relations(&self) -> Vec<bool> {
-        self.static_among(self.rules.iter(), |id| !self.relation(id).observer)
+        self.static_among(self.rules.iter(), |id| !self.is_observer(id))
     }
 
     /// Like [`Self::static_relations`], but also marks the *static views* of the network. These are
@@ -281,9 +286,7 @@ impl Program {
     pub fn static_relations_and_views(&self) -> Vec<bool> {
         let derived = BTreeSet::from_iter(self.observers.iter().map(|rule| rule.head.relation));
         let is_view = |id| derived.contains(&id) && Some(id) != self.premises.between;
-        self.static_among(self.rules_and_observers(), |id| {
-            !self.relation(id).observer || is_view(id)
-        })
+        self.static_among(self.rules_and_observers(), |id| !self.is_observer(id) || is_view(id))
     }
 
     /// Marks the relations that proofs treat as static: all those of nodes, and the static views on
@@ -325,8 +328,7 @@ impl Program {
             for rule in rules.clone() {
                 let can_vary = rule.kind != RuleKind::Deductive
                     || rule.reads().any(|relation| !is_static[relation])
-                    || rule.positive.iter().any(|atom| atom.time.is_some())
-                    || rule.negative.iter().any(|atom| atom.time.is_some());
+                    || rule.names_round();
                 if can_vary && is_static[rule.head.relation] {
                     is_static[rule.head.relation] = false;
                     is_changed = true;

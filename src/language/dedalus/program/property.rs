@@ -99,12 +99,17 @@ impl Program {
             let helpers = canceling.map(|rule| rule.helper);
             self.rules_deriving(relation).flat_map(Rule::reads).chain(helpers)
         });
-        RelationId::range(self.relations.len()).map(|id| cone.contains(&id)).collect()
+        self.relation_ids().map(|id| cone.contains(&id)).collect()
     }
 
     /// Iterates over the operational and observer rules with this head.
     pub fn rules_deriving(&self, relation: RelationId) -> impl Iterator<Item = &Rule> {
         self.rules_and_observers().filter(move |rule| rule.head.relation == relation)
+    }
+
+    /// Iterates over those [`Self::rules`] that have this head.
+    pub fn operational_rules_for(&self, relation: RelationId) -> impl Iterator<Item = &Rule> {
+        self.rules.iter().filter(move |rule| rule.head.relation == relation)
     }
 
     /// Returns the `converge` declaration for which a relation was generated.
@@ -146,6 +151,11 @@ impl Program {
             Some(Promise::Lemma) => return self.relation(property.relation).name.clone(),
         };
         format!("{keyword} {}", self.relation(property.declared_relation()).name)
+    }
+
+    /// Like [`Self::show_property`], between backticks.
+    pub fn quote_property(&self, property: &Property) -> String {
+        format!("`{}`", self.show_property(property))
     }
 
     /// Returns the name of the `key` or `seal` whose violations a relation collects, such as
@@ -194,7 +204,7 @@ impl Program {
     /// Returns whether some step of some node is given two facts that agree on the key.
     fn given_facts_break(&self, key: &Key) -> bool {
         let mut facts_by_step: BTreeMap<(NodeId, When), Vec<&Fact>> = BTreeMap::new();
-        for given in self.facts.iter().filter(|given| given.fact.relation == key.relation) {
+        for given in self.facts_of(key.relation) {
             facts_by_step.entry((given.node, given.when)).or_default().push(&given.fact);
         }
 
@@ -215,19 +225,43 @@ impl Program {
     /// Returns whether a `never` property is about global snapshots, rather than the steps of one
     /// node.
     pub fn has_global_invariants(&self) -> bool {
-        self.never_relations().any(|relation| self.relation(relation).observer)
+        self.never_relations().any(|relation| self.is_observer(relation))
     }
 
     /// Iterates over the relations that are declared with `never`.
     pub fn never_relations(&self) -> impl Iterator<Item = RelationId> + '_ {
-        let nevers = self.properties.iter().filter(|property| property.kind == PropertyKind::Never);
-        nevers.map(|property| property.relation)
+        self.invariants().map(|property| property.relation)
+    }
+
+    /// Iterates over the relation of each property.
+    pub fn property_relations(&self) -> impl Iterator<Item = RelationId> + Clone {
+        self.properties.iter().map(|property| property.relation)
     }
 
     /// Returns whether a property is about global snapshots: about the latest steps of all nodes at
     /// one time.
     pub fn is_global(&self, property: &Property) -> bool {
-        property.kind.is_eventual() || self.relation(property.relation).observer
+        property.kind.is_eventual() || self.is_observer(property.relation)
+    }
+
+    /// Iterates over the [global](Self::is_global) properties.
+    pub fn global_properties(&self) -> impl Iterator<Item = &Property> {
+        self.properties.iter().filter(|property| self.is_global(property))
+    }
+
+    /// Returns whether a property is [global](Self::is_global).
+    pub fn has_global_properties(&self) -> bool {
+        self.global_properties().next().is_some()
+    }
+
+    /// Iterates over the `never` properties.
+    pub fn invariants(&self) -> impl Iterator<Item = &Property> {
+        self.properties.iter().filter(|property| property.kind == PropertyKind::Never)
+    }
+
+    /// Iterates over the properties that do not check a [promise](Property::promise).
+    pub fn stated_properties(&self) -> impl Iterator<Item = &Property> {
+        self.properties.iter().filter(|property| property.promise.is_none())
     }
 
     /// Returns whether the program asks for a check of confluence. It does if it declares an

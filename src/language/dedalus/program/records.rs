@@ -40,7 +40,7 @@ impl<'p> RecordSearch<'p> {
                 self.has_record |= aggregate.log.is_some();
             }
         }
-        for part in rule.exprs().flat_map(Expr::subexpressions) {
+        for part in rule.subexpressions() {
             if let Expr::Apply(function, _) = part {
                 self.visit_function(function);
             }

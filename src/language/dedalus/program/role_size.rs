@@ -127,7 +127,7 @@ impl Program {
         }
 
         let mut counts = vec![0; self.nodes.len()];
-        for given in self.facts.iter().filter(|given| given.fact.relation == role) {
+        for given in self.facts_of(role) {
             counts[given.node] += 1;
         }
         counts.into_iter().all_equal_value().ok()

@@ -1,6 +1,6 @@
 //! The relations with which a program asks Molly's question (semantics §5).
 
-use super::{Expr, NegatedTerm, Program, RelationId, Term, Value};
+use super::{Program, RelationId, Value};
 use crate::graph::reachable;
 use crate::source::Span;
 use std::collections::BTreeSet;
@@ -50,18 +50,12 @@ impl Program {
         let mut nodes = Vec::new();
         for rule in self.observers.iter().chain(&self.synchronous) {
             for atom in rule.positive.iter().filter(|atom| atom.relation == crash) {
-                for term in atom.terms.iter().take(2) {
-                    if let Term::Constant(node) = term {
-                        nodes.push((*node, atom.span));
-                    }
-                }
+                let named = atom.terms.iter().take(2).filter_map(|term| term.constant());
+                nodes.extend(named.map(|node| (node, atom.span)));
             }
             for atom in rule.negative.iter().filter(|atom| atom.relation == crash) {
-                for term in atom.terms.iter().take(2) {
-                    if let NegatedTerm::Expr(Expr::Constant(node)) = term {
-                        nodes.push((*node, atom.span));
-                    }
-                }
+                let named = atom.terms.iter().take(2).filter_map(|term| term.to_term().constant());
+                nodes.extend(named.map(|node| (node, atom.span)));
             }
         }
         nodes

@@ -12,6 +12,7 @@ pub use crate::aggregate::{AggregateBehavior, AggregateFunction};
 use crate::function::{Function, Monotonicity};
 use crate::lattice::Lattice;
 use crate::source::Span;
+use itertools::Either;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 pub use syntax::ast::{BinaryOperator, Comparator};
@@ -105,6 +106,13 @@ pub enum HeadTerm {
     Aggregate(Aggregate),
 }
 
+impl HeadTerm {
+    /// Returns its expression, unless it is an aggregate.
+    pub fn expr(&self) -> Option<&Expr> {
+        if let HeadTerm::Expr(expr) = self { Some(expr) } else { None }
+    }
+}
+
 /// An aggregate `function<variable; keys>` over the distinct tuples (variable, keys) of a group.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Aggregate {
@@ -119,10 +127,63 @@ pub struct Aggregate {
     pub log: Option<Arc<OperandLog>>,
 }
 
+impl Aggregate {
+    /// Iterates over the variables of its tuples: the aggregated one, and then the keys.
+    pub fn variables(&self) -> impl Iterator<Item = VariableId> {
+        std::iter::once(self.variable).chain(self.keys.iter().copied())
+    }
+}
+
 impl Head {
     /// Returns whether a column is an aggregate.
     pub fn is_aggregated(&self) -> bool {
-        self.terms.iter().any(|term| matches!(term, HeadTerm::Aggregate(_)))
+        self.aggregates().next().is_some()
+    }
+
+    /// Iterates over the columns that are aggregates.
+    pub fn aggregates(&self) -> impl Iterator<Item = &Aggregate> {
+        self.terms.iter().filter_map(|term| match term {
+            HeadTerm::Aggregate(aggregate) => Some(aggregate),
+            HeadTerm::Expr(_) => None,
+        })
+    }
+
+    /// Iterates over the other columns.
+    pub fn exprs(&self) -> impl Iterator<Item = &Expr> {
+        self.terms.iter().filter_map(HeadTerm::expr)
+    }
+
+    /// Iterates over the variables of all columns from left to right, perhaps with repetitions.
+    pub fn variables(&self) -> impl Iterator<Item = VariableId> {
+        self.terms.iter().flat_map(|term| match term {
+            HeadTerm::Expr(expr) => Either::Left(expr.variables()),
+            HeadTerm::Aggregate(aggregate) => Either::Right(aggregate.variables()),
+        })
+    }
+
+    /// Returns the first column that is this variable.
+    pub fn column_of(&self, variable: VariableId) -> Option<usize> {
+        self.terms.iter().position(|term| term.expr() == Some(&Expr::Variable(variable)))
+    }
+
+    /// Returns the first column whose expression has this variable once, and no other.
+    pub fn column_with_only(&self, variable: VariableId) -> Option<usize> {
+        let has_only = |expr: &Expr| expr.variables().eq([variable]);
+        self.terms.iter().position(|term| term.expr().is_some_and(has_only))
+    }
+
+    /// Puts the values of [`Self::exprs`] and [`Self::aggregates`] into the order of the columns.
+    pub fn interleave<T>(
+        &self,
+        exprs: impl IntoIterator<Item = T>,
+        aggregates: impl IntoIterator<Item = T>,
+    ) -> impl Iterator<Item = T> {
+        let mut exprs = exprs.into_iter();
+        let mut aggregates = aggregates.into_iter();
+        self.terms.iter().filter_map(move |term| match term {
+            HeadTerm::Expr(_) => exprs.next(),
+            HeadTerm::Aggregate(_) => aggregates.next(),
+        })
     }
 }
 
@@ -142,6 +203,13 @@ pub struct Atom {
     pub span: Span,
 }
 
+impl Atom {
+    /// Creates an atom without a round and without `exact`.
+    pub fn new(relation: RelationId, terms: impl IntoIterator<Item = Term>, span: Span) -> Self {
+        Atom { relation, terms: Vec::from_iter(terms), time: None, exact: false, span }
+    }
+}
+
 /// An argument of a positive atom.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Term {
@@ -151,6 +219,29 @@ pub enum Term {
     Variable(VariableId),
     /// `_`, which matches every value.
     Anonymous,
+}
+
+impl Term {
+    /// Returns its value, if it is a constant.
+    pub fn constant(self) -> Option<Value> {
+        if let Term::Constant(value) = self { Some(value) } else { None }
+    }
+
+    /// Returns its variable, if it is one.
+    pub fn variable(self) -> Option<VariableId> {
+        if let Term::Variable(variable) = self { Some(variable) } else { None }
+    }
+
+    /// Returns its value under a partial binding, if that determines it.
+    #[inline]
+    pub fn value(self, binding: &[Option<Value>]) -> Option<Value> {
+        self.constant().or_else(|| binding[self.variable()?])
+    }
+
+    /// Converts it to an expression, unless it is `_`.
+    pub fn to_expr(self) -> Option<Expr> {
+        self.constant().map(Expr::Constant).or(self.variable().map(Expr::Variable))
+    }
 }
 
 /// A negated atom. It holds if no fact matches.
@@ -173,6 +264,29 @@ pub enum NegatedTerm {
     Expr(Expr),
     /// A variable that occurs only in this atom. Equal numbers are the same variable.
     Existential(u32),
+}
+
+impl NegatedTerm {
+    /// Returns its expression, unless it is existential.
+    pub fn expr(&self) -> Option<&Expr> {
+        if let NegatedTerm::Expr(expr) = self { Some(expr) } else { None }
+    }
+
+    /// Returns its bound variable or its constant, or `_` if it is neither.
+    pub fn to_term(&self) -> Term {
+        self.expr().map_or(Term::Anonymous, Expr::to_term)
+    }
+}
+
+/// What [`Atom`] and [`NegatedAtom`] have in common.
+#[derive(Debug, Clone, Copy)]
+pub struct BodyAtom {
+    /// The relation that it reads.
+    pub relation: RelationId,
+    /// The round, as in [`Atom::time`].
+    pub time: Option<u64>,
+    /// The position in the source.
+    pub span: Span,
 }
 
 /// An expression of a rule.
@@ -208,9 +322,26 @@ impl Expr {
 
     /// Returns the variables of the expression, perhaps with repetitions.
     pub fn variables(&self) -> impl Iterator<Item = VariableId> {
-        self.subexpressions().filter_map(|part| {
-            if let Expr::Variable(variable) = part { Some(*variable) } else { None }
-        })
+        self.subexpressions().filter_map(Expr::variable)
+    }
+
+    /// Returns whether a variable occurs in the expression.
+    pub fn mentions(&self, variable: VariableId) -> bool {
+        self.variables().any(|used| used == variable)
+    }
+
+    /// Returns its variable, if it is one.
+    pub fn variable(&self) -> Option<VariableId> {
+        self.to_term().variable()
+    }
+
+    /// Returns its variable or its constant, or `_` if it computes a value.
+    pub fn to_term(&self) -> Term {
+        match *self {
+            Expr::Constant(value) => Term::Constant(value),
+            Expr::Variable(variable) => Term::Variable(variable),
+            _ => Term::Anonymous,
+        }
     }
 
     /// Returns the lattice of the result if the expression is a morphism in `variable`, which means
@@ -221,8 +352,7 @@ impl Expr {
         match self {
             Expr::Variable(id) if *id == variable => Some(lattice.clone()),
             Expr::Apply(function, arguments) => {
-                let has_variable = |argument: &Expr| argument.variables().any(|id| id == variable);
-                let index = arguments.iter().position(has_variable)?;
+                let index = arguments.iter().position(|argument| argument.mentions(variable))?;
                 let argument_type = arguments[index].morphism_result(variable, lattice)?;
                 match function.monotonicity_in(index, &argument_type)? {
                     (result_type, Monotonicity::Morphism) => Some(result_type),
@@ -262,10 +392,49 @@ impl Rule {
         }
     }
 
+    /// Like [`Self::without_body`], with the head `relation(X1, …, Xn)`.
+    pub fn over_variables(relation: RelationId, arity: usize, span: Span) -> Rule {
+        let terms = VariableId::range(arity).map(Expr::Variable).map(HeadTerm::Expr);
+        let variables = (1..=arity).map(|column| format!("X{column}")).collect();
+        Rule { variables, ..Rule::without_body(relation, terms.collect(), span) }
+    }
+
+    /// Adds a positive atom to the body, with the position of the rule.
+    pub fn add_atom(&mut self, relation: RelationId, terms: Vec<Term>) {
+        self.positive.push(Atom::new(relation, terms, self.span));
+    }
+
+    /// Adds a variable that occurs nowhere yet.
+    pub fn add_variable(&mut self, name: &str) -> VariableId {
+        let id = VariableId::new(self.variables.len());
+        self.variables.push(name.to_string());
+        id
+    }
+
+    /// Makes a location the first column of every atom of the body.
+    ///
+    /// # Panics
+    /// Panics if the location is `_`.
+    pub fn locate_atoms(&mut self, location: Term) {
+        let expr = location.to_expr().expect("internal error: a location without a name");
+        for atom in &mut self.positive {
+            atom.terms.insert(0, location);
+        }
+        for atom in &mut self.negative {
+            atom.terms.insert(0, NegatedTerm::Expr(expr.clone()));
+        }
+    }
+
     /// Returns whether a variable stands for one of its [sizes](Self::sizes). It then takes the
     /// place of a constant, and says nothing about the columns in which it occurs.
     pub fn is_size(&self, variable: VariableId) -> bool {
         self.sizes.iter().any(|read| read.variable == variable)
+    }
+
+    /// Returns its location. If it names none, that is the first variable that it does not have.
+    pub fn node_term(&self) -> Term {
+        let further = Term::Variable(VariableId::new(self.variables.len()));
+        self.location.filter(|&term| term != Term::Anonymous).unwrap_or(further)
     }
 
     /// Returns whether it may send its head to another node.
@@ -283,6 +452,60 @@ impl Rule {
             .iter()
             .map(|atom| atom.relation)
             .chain(self.negative.iter().map(|atom| atom.relation))
+    }
+
+    /// Like [`Self::reads`], for changing them.
+    pub fn reads_mut(&mut self) -> impl Iterator<Item = &mut RelationId> {
+        let positive = self.positive.iter_mut().map(|atom| &mut atom.relation);
+        positive.chain(self.negative.iter_mut().map(|atom| &mut atom.relation))
+    }
+
+    /// Iterates over the relations that it aggregates or reads with `exact`, and then over those
+    /// that it negates.
+    pub fn nonmonotonic_reads(&self) -> impl Iterator<Item = RelationId> {
+        let positive = self.positive.iter().filter(|atom| atom.exact || self.head.is_aggregated());
+        positive.map(|atom| atom.relation).chain(self.negative.iter().map(|atom| atom.relation))
+    }
+
+    /// Iterates over the positive atoms, and then over the negated ones.
+    pub fn atoms(&self) -> impl Iterator<Item = BodyAtom> {
+        let positive = self.positive.iter().map(|&Atom { relation, time, span, .. }| BodyAtom {
+            relation,
+            time,
+            span,
+        });
+        let negative = self
+            .negative
+            .iter()
+            .map(|&NegatedAtom { relation, time, span, .. }| BodyAtom { relation, time, span });
+        positive.chain(negative)
+    }
+
+    /// Returns whether an atom is written `r(X)@k`.
+    pub fn names_round(&self) -> bool {
+        self.atoms().any(|atom| atom.time.is_some())
+    }
+
+    /// Iterates over the columns of all positive atoms.
+    pub fn positive_terms(&self) -> impl Iterator<Item = &Term> {
+        self.positive.iter().flat_map(|atom| &atom.terms)
+    }
+
+    /// Iterates over the columns of all negated atoms, except the existential ones.
+    pub fn negated_exprs(&self) -> impl Iterator<Item = &Expr> {
+        self.negative.iter().flat_map(|atom| &atom.terms).filter_map(NegatedTerm::expr)
+    }
+
+    /// Returns whether an equation such as `Y == X + 1` gives a variable its value.
+    pub fn assigns(&self, target: VariableId) -> bool {
+        self.conditions
+            .iter()
+            .any(|it| matches!(it, Condition::Bind { variable, .. } if *variable == target))
+    }
+
+    /// Iterates over [`Self::exprs`] and all expressions in them, in preorder.
+    pub fn subexpressions(&self) -> impl Iterator<Item = &Expr> {
+        self.exprs().flat_map(Expr::subexpressions)
     }
 
     /// If this is an inductive rule whose head repeats a positive atom of its body, returns the
@@ -336,8 +559,8 @@ impl Rule {
             |expr: &Expr| matches!(expr, Expr::Constant(Value::Compound(_)) | Expr::Apply(..));
 
         self.conditions.iter().any(is_pattern)
-            || self.positive.iter().flat_map(|atom| &atom.terms).any(is_compound_term)
-            || self.exprs().flat_map(Expr::subexpressions).any(is_compound_expr)
+            || self.positive_terms().any(is_compound_term)
+            || self.subexpressions().any(is_compound_expr)
     }
 
     /// Iterates over the outermost expressions of the rule: those of the conditions, the negated
@@ -347,15 +570,6 @@ impl Rule {
             Condition::Compare { left, right, .. } => [Some(left), Some(right)],
             Condition::Bind { value, .. } | Condition::Member { value, .. } => [Some(value), None],
         });
-        let negated =
-            self.negative.iter().flat_map(|atom| &atom.terms).filter_map(|term| match term {
-                NegatedTerm::Expr(expr) => Some(expr),
-                NegatedTerm::Existential(_) => None,
-            });
-        let head = self.head.terms.iter().filter_map(|term| match term {
-            HeadTerm::Expr(expr) => Some(expr),
-            HeadTerm::Aggregate(_) => None,
-        });
         let destination =
             if let Destination::At(expr) = &self.head.destination { Some(expr) } else { None };
         let patterns = self.conditions.iter().flat_map(|condition| match condition {
@@ -363,7 +577,12 @@ impl Rule {
             _ => Vec::new(),
         });
 
-        conditions.flatten().chain(negated).chain(head).chain(destination).chain(patterns)
+        conditions
+            .flatten()
+            .chain(self.negated_exprs())
+            .chain(self.head.exprs())
+            .chain(destination)
+            .chain(patterns)
     }
 }
 

@@ -86,7 +86,15 @@ pub fn matches(
     }
 }
 
-fn apply_operator(operator: BinaryOperator, left: i64, right: i64) -> Result<i64, RuntimeError> {
+/// Applies an operator to two integers.
+///
+/// # Errors
+/// Fails if it divides by zero, or if the result does not fit in 64 bits.
+pub fn apply_operator(
+    operator: BinaryOperator,
+    left: i64,
+    right: i64,
+) -> Result<i64, RuntimeError> {
     let exact = match operator {
         BinaryOperator::Add => left.checked_add(right),
         BinaryOperator::Subtract => left.checked_sub(right),

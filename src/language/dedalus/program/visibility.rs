@@ -35,9 +35,8 @@ impl Program {
         let mut visibility = vec![Visibility::After; self.relations.len()];
 
         // An arrival can change the heads of `@async` rules, and all that is deduced from them.
-        let sending = self.rules.iter().filter(|rule| rule.kind == RuleKind::Async);
         let views = |relation: RelationId| readers[relation].iter().map(|rule| rule.head.relation);
-        for relation in reachable(sending.map(|rule| rule.head.relation), views) {
+        for relation in reachable(self.async_heads(), views) {
             visibility[relation] = Visibility::Mixed;
         }
 
@@ -66,7 +65,7 @@ impl Program {
                 }
             }
         }
-        RelationId::range(self.relations.len()).filter(|&relation| is_event[relation]).collect()
+        self.relation_ids().filter(|&relation| is_event[relation]).collect()
     }
 
     /// Returns the relations that cannot be event relations, whatever the other relations are.
@@ -101,7 +100,7 @@ impl Program {
     /// Returns for each relation the operational deductive rules that read it.
     fn deductive_readers(&self) -> Vec<Vec<&Rule>> {
         let mut readers = vec![Vec::new(); self.relations.len()];
-        for rule in self.rules.iter().filter(|rule| rule.kind == RuleKind::Deductive) {
+        for rule in self.rules_of_kind(RuleKind::Deductive) {
             for relation in rule.reads() {
                 readers[relation].push(rule);
             }

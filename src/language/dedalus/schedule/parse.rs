@@ -53,7 +53,7 @@ pub fn parse_prefix(program: &Program, text: &str) -> Schedule {
             _ => break,
         }
     }
-    Schedule { stem, cycle: Vec::new() }
+    Schedule::without_loop(stem)
 }
 
 /// Parses one fact. `name` is the name of the text in diagnostics.
@@ -311,7 +311,7 @@ impl Resolver<'_> {
         let program = self.program;
         let is_unlocated = program
             .relation_named(&atom.name.text)
-            .is_some_and(|relation| program.environment.unlocated.contains(&relation));
+            .is_some_and(|relation| program.is_unlocated(relation));
 
         // A fact without a location is resolved at an arbitrary node, which is then ignored.
         let expected_node = if is_unlocated { Some(NodeId(0)) } else { None };

@@ -13,7 +13,7 @@ use dedalus::diagnostic::typos::nearest;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::{
     Atom, Comparator, Condition, Destination, Expr, HeadTerm, Program, RelationId, RelationOrigin,
-    Rule, RuleKind, Term, Value, VariableId, scalar,
+    Rule, RuleKind, Term, Value, scalar,
 };
 use dedalus::program::{Property, PropertyKind};
 use dedalus::source::Span;
@@ -217,9 +217,9 @@ impl<'p> PossibleFacts<'p> {
             let entry = plain.and_then(|plain| plain.relations.entries().get(id.index()));
             entry.is_some_and(|entry| entry.given.position().is_some())
         };
-        for id in RelationId::range(program.relations.len()) {
+        for id in program.relation_ids() {
             let is_given_elsewhere = self.columns[id].is_none() && has_written_facts(id);
-            if program.relation(id).is_edb() || !derived.contains(&id) || is_given_elsewhere {
+            if program.is_edb(id) || !derived.contains(&id) || is_given_elsewhere {
                 self.add(id, Vec::new());
             }
         }
@@ -264,8 +264,8 @@ impl<'p> PossibleFacts<'p> {
             // Only in an observer rule, the location is among the terms.
             let (named, terms) =
                 atom.terms.split_at(atom.terms.len().saturating_sub(columns.len()));
-            if !self.program.relation(atom.relation).observer {
-                let node = named.first().copied().unwrap_or(node_term(rule));
+            if !self.program.is_observer(atom.relation) {
+                let node = named.first().copied().unwrap_or(rule.node_term());
                 narrow(&mut variables, node, holders).map_err(|wanted| Obstacle::WrongNode {
                     atom,
                     wanted,
@@ -296,7 +296,7 @@ impl<'p> PossibleFacts<'p> {
             _ => Values::Any,
         };
         let location = match &rule.head.destination {
-            Destination::Here => values_of(node_term(rule), variables),
+            Destination::Here => values_of(rule.node_term(), variables),
             Destination::At(expr) => of_expr(expr),
             Destination::Everywhere => Values::Any,
         };
@@ -379,14 +379,14 @@ impl<'p> PossibleFacts<'p> {
 /// Returns the event relations that no node has in a step in which nothing arrives.
 fn arrivals(program: &Program) -> BTreeSet<RelationId> {
     let mut events = program.environment.events.clone();
-    events.retain(|&event| !program.relation(event).is_edb());
+    events.retain(|&event| !program.is_edb(event));
     for (given, _) in program.given_in_any_instance() {
         events.remove(&given);
     }
 
     while !program.environment.inputs.is_empty() {
         let old_size = events.len();
-        for rule in program.rules.iter().filter(|rule| rule.kind == RuleKind::Deductive) {
+        for rule in program.rules_of_kind(RuleKind::Deductive) {
             if rule.positive.iter().all(|atom| !events.contains(&atom.relation)) {
                 events.remove(&rule.head.relation);
             }
@@ -400,12 +400,6 @@ fn arrivals(program: &Program) -> BTreeSet<RelationId> {
 
 fn unbound(rule: &Rule) -> Vec<Values> {
     vec![Values::Any; rule.variables.len() + 1]
-}
-
-/// Returns the location of a rule. If it has none, that is a further variable.
-fn node_term(rule: &Rule) -> Term {
-    let further = Term::Variable(VariableId(rule.variables.len() as u32));
-    rule.location.filter(|&term| term != Term::Anonymous).unwrap_or(further)
 }
 
 fn as_term(expr: &Expr) -> Option<Term> {

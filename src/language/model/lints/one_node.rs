@@ -2,7 +2,7 @@
 
 use dedalus::diagnostic::{Code, Diagnostic, codes};
 use dedalus::program::placement::Placement;
-use dedalus::program::{Atom, Destination, HeadTerm, Program, Rule, Term};
+use dedalus::program::{Atom, Destination, Program, Rule, Term};
 use itertools::Itertools;
 use std::cell::LazyCell;
 
@@ -13,12 +13,10 @@ pub(super) fn check_aggregates(program: &Program, diagnostics: &mut Vec<Diagnost
     }
     for rule in &program.rules {
         let Some(Term::Variable(location)) = rule.location else { continue };
-        let aggregates_location = rule.head.terms.iter().any(|term| match term {
-            HeadTerm::Aggregate(aggregate) => {
-                aggregate.variable == location && aggregate.keys.is_empty()
-            }
-            HeadTerm::Expr(_) => false,
-        });
+        let aggregates_location = rule
+            .head
+            .aggregates()
+            .any(|aggregate| aggregate.variable == location && aggregate.keys.is_empty());
         if aggregates_location && matches!(rule.head.destination, Destination::Here) {
             diagnostics.push(counts_itself(rule, &rule.variables[location]));
         }
@@ -59,8 +57,8 @@ pub(super) fn check_properties(program: &Program, diagnostics: &mut Vec<Diagnost
         }
     };
 
-    for property in program.properties.iter().filter(|property| property.promise.is_none()) {
-        let rules = program.rules.iter().filter(|rule| rule.head.relation == property.relation);
+    for property in program.stated_properties() {
+        let rules = program.operational_rules_for(property.relation);
         let suspects = rules.filter_map(|rule| Some((suspicion(rule)?, rule)));
         if let Some((code, rule)) = suspects.min_by_key(|(code, _)| code.severity()) {
             diagnostics.push(sees_one_node(code, rule, &program.relation(property.relation).name));

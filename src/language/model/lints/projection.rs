@@ -6,8 +6,7 @@
 use dedalus::aggregate::AggregateBehavior;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::{
-    Aggregate, Atom, Condition, Destination, Expr, HeadTerm, HelperKind, Relation, Rule, Term,
-    VariableId,
+    Aggregate, Atom, Condition, Destination, Expr, HelperKind, Relation, Rule, Term, VariableId,
 };
 use dedalus::source::Span;
 use rustc_hash::FxHashSet;
@@ -19,9 +18,8 @@ use syntax::ast::{self, Argument, ExprKind, Function, Item, LiteralKind, TermKin
 /// gives its value. The atoms that stand for comprehensions do not count, because they only
 /// repeat other variables of the body, and add a value that these determine.
 pub(crate) fn check(rule: &Rule, relations: &[Relation], diagnostics: &mut Vec<Diagnostic>) {
-    for term in &rule.head.terms {
-        if let HeadTerm::Aggregate(aggregate) = term
-            && aggregate.function.behavior() == AggregateBehavior::Arithmetic
+    for aggregate in rule.head.aggregates() {
+        if aggregate.function.behavior() == AggregateBehavior::Arithmetic
             && aggregate.keys.is_empty()
             && let Some((dropped, atom)) =
                 first_undetermined_term(rule, relations, aggregate.variable)
@@ -61,11 +59,7 @@ fn determined_variables(rule: &Rule, summed: VariableId) -> FxHashSet<VariableId
     if let Destination::At(Expr::Variable(address)) = rule.head.destination {
         determined.insert(address);
     }
-    for term in &rule.head.terms {
-        if let HeadTerm::Expr(Expr::Variable(variable)) = term {
-            determined.insert(*variable);
-        }
-    }
+    determined.extend(rule.head.exprs().filter_map(Expr::variable));
 
     for condition in &rule.conditions {
         let Condition::Compare { comparator: Comparator::Eq, left, right, .. } = condition else {
@@ -85,10 +79,7 @@ fn determined_variables(rule: &Rule, summed: VariableId) -> FxHashSet<VariableId
 fn error(rule: &Rule, aggregate: &Aggregate, dropped: Term, atom: Span) -> Diagnostic {
     let function = aggregate.function.name();
     let summed = &rule.variables[aggregate.variable];
-    let dropped_name = match dropped {
-        Term::Variable(variable) => Some(rule.variables[variable].as_str()),
-        _ => None,
-    };
+    let dropped_name = dropped.variable().map(|variable| rule.variables[variable].as_str());
     let name = dropped_name.unwrap_or("_");
     let key = dropped_name.unwrap_or("Key");
 
@@ -102,10 +93,7 @@ fn error(rule: &Rule, aggregate: &Aggregate, dropped: Term, atom: Span) -> Diagn
 pub(super) fn check_summed_sets(written: &[Item], diagnostics: &mut Vec<Diagnostic>) {
     for item in written {
         let arguments = item.atoms().into_iter().flat_map(|atom| atom.all_arguments());
-        let mut exprs = Vec::from_iter(arguments.filter_map(|argument| match argument {
-            Argument::Expr(expr) => Some(expr),
-            Argument::Aggregate(_) => None,
-        }));
+        let mut exprs = Vec::from_iter(arguments.filter_map(Argument::as_expr));
         for literal in item.body() {
             if let LiteralKind::Comparison(left, _, right) = &literal.kind {
                 exprs.extend([left, right]);

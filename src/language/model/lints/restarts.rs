@@ -61,9 +61,8 @@ fn copied_state(program: &Program, rule: &Rule) -> Option<[RelationId; 2]> {
         None => return None,
     };
     let original = rule.reads().exactly_one().ok()?;
-    let is_state = !program.is_event(original)
-        && !program.relation(original).is_edb()
-        && !program.is_helper(original);
+    let is_state =
+        !program.is_event(original) && !program.is_edb(original) && !program.is_helper(original);
     if is_state && original != copy { Some([copy, original]) } else { None }
 }
 

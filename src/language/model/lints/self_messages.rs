@@ -6,18 +6,16 @@ use dedalus::program::{Destination, Expr, Feature, HeadTerm, Program, RelationId
 use itertools::Itertools;
 use std::collections::BTreeMap;
 
-fn async_rules(program: &Program) -> impl Iterator<Item = &Rule> {
-    program.rules.iter().filter(|rule| rule.kind == RuleKind::Async)
-}
-
 fn has_no_address(rule: &Rule) -> bool {
     matches!(rule.head.destination, Destination::Here)
 }
 
 /// Rejects a program whose nodes send only to themselves, as if `put(S, V)@async` lacks its `#`.
 pub(super) fn check_addresses(program: &Program) -> Option<Diagnostic> {
-    let senders =
-        async_rules(program).filter(|rule| program.is_message(rule.head.relation)).collect_vec();
+    let senders = program
+        .rules_of_kind(RuleKind::Async)
+        .filter(|rule| program.is_message(rule.head.relation))
+        .collect_vec();
     let head = &senders.first()?.head;
     let may_name_receiver =
         head.terms.iter().any(|term| matches!(term, HeadTerm::Expr(Expr::Variable(_))));
@@ -44,7 +42,7 @@ pub(super) fn check_undeclared_timers(program: &Program, diagnostics: &mut Vec<D
         has_no_address(rule) || (senders.is_single() && placement.head_nodes(rule) == senders)
     };
     let mut rules_of: BTreeMap<RelationId, Vec<&Rule>> = BTreeMap::new();
-    for rule in async_rules(program) {
+    for rule in program.rules_of_kind(RuleKind::Async) {
         rules_of.entry(rule.head.relation).or_default().push(rule);
     }
 

@@ -32,7 +32,7 @@ pub(super) fn check(program: &Program, diagnostics: &mut Vec<Diagnostic>) {
 /// Returns the `@next` rules of each relation that is meant to lose facts.
 fn update_rules(program: &Program) -> FxHashMap<RelationId, Vec<&Rule>> {
     let mut updates: FxHashMap<RelationId, Vec<&Rule>> = FxHashMap::default();
-    for rule in program.rules.iter().filter(|rule| rule.kind == RuleKind::Inductive) {
+    for rule in program.rules_of_kind(RuleKind::Inductive) {
         // A static fact can be meant to start a sequence, as in `c(N + 1)@next :- c(N), N < 7;`.
         let is_sequence = rule.reads().count() == 1 && rule.repeated_atom().is_none();
         if !is_sequence {
@@ -42,8 +42,7 @@ fn update_rules(program: &Program) -> FxHashMap<RelationId, Vec<&Rule>> {
 
     // In a relation that only grows, it makes no difference whether a fact has `@1`.
     updates.retain(|&relation, rules| {
-        program.relation(relation).lattice.is_none()
-            && !rules.iter().any(|rule| rule.is_exact_persistence())
+        !program.merges(relation) && !rules.iter().any(|rule| rule.is_exact_persistence())
     });
     updates
 }

@@ -12,7 +12,7 @@ pub(super) fn check(program: &Program, written: &[Item], diagnostics: &mut Vec<D
             continue;
         }
         // With a lattice the two atoms may have different values, and history has no `@next`.
-        let is_plain = |id| program.relation(id).lattice.is_none() && !program.is_history(id);
+        let is_plain = |id| !program.merges(id) && !program.is_history(id);
         if !program.relation_named(&rule.head.name.text).is_some_and(is_plain) {
             continue;
         }

@@ -5,6 +5,7 @@
 use crate::ResolveOptions;
 use dedalus::diagnostic::typos::{is_one_typo_apart, is_surely_typo};
 use dedalus::diagnostic::{Diagnostic, codes};
+use dedalus::graph::reachable;
 use dedalus::program::{Program, Relation, RelationId, Rule, RuleKind, Spelling};
 use itertools::Itertools;
 use rustc_hash::{FxHashMap, FxHashSet};
@@ -62,17 +63,15 @@ pub(crate) fn check(
 /// Rejects the facts of relations that nothing reads, if the name is a typo of one that is read.
 fn misspelled_facts(program: &Program, uses: &Uses) -> Vec<Diagnostic> {
     let first_facts = program.facts.iter().unique_by(|given| given.fact.relation);
-    let unread = first_facts.filter(|given| {
-        program.relation(given.fact.relation).is_edb() && !uses.is_used(given.fact.relation)
-    });
+    let unread = first_facts
+        .filter(|given| program.is_edb(given.fact.relation) && !uses.is_used(given.fact.relation));
 
     let mut errors = Vec::new();
     for given in unread.take(MAX_UNREAD) {
         let Relation { name, arity, .. } = program.relation(given.fact.relation);
         let meant = RelationId::enumerate(&program.relations).find(|&(id, other)| {
             // If nothing fills the other one, that has its own error.
-            let is_filled =
-                || !other.is_edb() || program.facts.iter().any(|it| it.fact.relation == id);
+            let is_filled = || !other.is_edb() || program.facts_of(id).next().is_some();
             other.arity == *arity
                 && is_surely_typo(name, &other.name)
                 && uses.is_used(id)
@@ -127,20 +126,11 @@ impl Uses {
     /// table does not count as used just because its generated rules carry the rows to the next
     /// step.
     fn is_used(&self, relation: RelationId) -> bool {
-        let mut seen = FxHashSet::from_iter([relation]);
-        let mut worklist = vec![relation];
-        while let Some(reached) = worklist.pop() {
-            let is_other_user_relation = reached != relation && !self.generated.contains(&reached);
-            if self.roots.contains(&reached) || is_other_user_relation {
-                return true;
-            }
-            for &head in self.readers.get(&reached).into_iter().flatten() {
-                if seen.insert(head) {
-                    worklist.push(head);
-                }
-            }
-        }
-        false
+        let readers = |read| self.readers.get(&read).into_iter().flatten().copied();
+        reachable([relation], readers).iter().any(|reached| {
+            let is_other_user_relation = *reached != relation && !self.generated.contains(reached);
+            self.roots.contains(reached) || is_other_user_relation
+        })
     }
 }
 

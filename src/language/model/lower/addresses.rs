@@ -25,6 +25,7 @@ mod domains;
 use super::facts::FactReader;
 use crate::plain::Plain;
 use crate::plain::observers::{RuleRole, molly_crash};
+use dedalus::graph::reachable;
 use dedalus::program::rule::AggregateBehavior;
 use dedalus::program::{
     Atom, Condition, Destination, Expr, Head, HeadTerm, RelationId, Rule, RuleKind, Term, Value,
@@ -423,17 +424,11 @@ pub(super) fn unguarded_rules(rules: &[Rule]) -> Vec<Rule> {
 /// Returns the relations that `@next` rules store, and those that deductive rules derive from them.
 fn state_relations(rules: &[Rule]) -> FxHashSet<RelationId> {
     let of_kind = |kind| rules.iter().filter(move |rule| rule.kind == kind);
-    let mut state = FxHashSet::default();
-    let mut worklist: Vec<&Rule> = of_kind(RuleKind::Inductive).collect();
-    while let Some(rule) = worklist.pop() {
-        let relation = rule.head.relation;
-        if state.insert(relation) {
-            worklist.extend(
-                of_kind(RuleKind::Deductive).filter(|view| view.reads().contains(&relation)),
-            );
-        }
-    }
-    state
+    let head = |rule: &Rule| rule.head.relation;
+    let views = |relation| {
+        of_kind(RuleKind::Deductive).filter(move |view| view.reads().contains(&relation)).map(head)
+    };
+    reachable(of_kind(RuleKind::Inductive).map(head), views).into_iter().collect()
 }
 
 /// Returns whether a rule has a negation, tests something other than its address, joins two atoms

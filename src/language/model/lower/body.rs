@@ -566,7 +566,7 @@ impl<'a> RuleResolver<'_, '_, 'a> {
         let has_positive_atom = positive_atoms(&clause.body).next().is_some();
         let needs_binding = self.body_location.naming_literal.is_none()
             || (self.context.spelling == Spelling::FirstColumn && !has_positive_atom);
-        let is_node = |side: &Expr| matches!(side, Expr::Variable(variable) if *variable == node);
+        let is_node = |side: &Expr| side.variable() == Some(node);
         let is_at_every_node = match pending {
             [PendingCondition::Compare { comparator: Comparator::Eq, left, right, .. }] => {
                 is_node(left) && is_node(right)

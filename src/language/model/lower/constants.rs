@@ -9,11 +9,12 @@ use crate::resolve::clauses::misplaced_comprehension;
 use crate::tree::ItemKind;
 use crate::tree::visit::Visit;
 use dedalus::diagnostic::{Diagnostic, codes};
+use dedalus::program::scalar::{self, RuntimeError};
 use dedalus::value::{Constant, SymbolId, Symbols, Value};
 use itertools::Itertools;
 use rustc_hash::{FxHashMap, FxHashSet};
 use std::collections::BTreeMap;
-use syntax::ast::{Argument, BinaryOperator, Expr, ExprKind, TermKind};
+use syntax::ast::{Argument, Expr, ExprKind, TermKind};
 use syntax::visit::read::{Part, Visitor};
 
 /// All symbols of a program.
@@ -99,18 +100,13 @@ impl<'a> Constants<'a> {
             ExprKind::Binary(operator, left, right) => {
                 let left = self.integer(left)?;
                 let right = self.integer(right)?;
-                let value = match operator {
-                    BinaryOperator::Add => left.checked_add(right),
-                    BinaryOperator::Subtract => left.checked_sub(right),
-                    BinaryOperator::Multiply => left.checked_mul(right),
-                    BinaryOperator::Divide | BinaryOperator::Remainder if right == 0 => {
-                        return Err(undefined(expr, "a fact divides by zero").into());
+                match scalar::apply_operator(*operator, left, right) {
+                    Ok(value) => Ok(Value::Int(value)),
+                    Err(RuntimeError::DivisionByZero) => {
+                        Err(undefined(expr, "a fact divides by zero").into())
                     }
-                    BinaryOperator::Divide => left.checked_div(right),
-                    // `i64::MIN % -1` overflows the processor instruction, but its value is 0.
-                    BinaryOperator::Remainder => Some(left.wrapping_rem(right)),
-                };
-                value.map(Value::Int).ok_or_else(|| overflow(expr))
+                    Err(_) => Err(overflow(expr)),
+                }
             }
         }
     }

@@ -183,7 +183,7 @@ fn only_location(body: &[Literal]) -> Option<&Location> {
 }
 
 fn is_located(program: &Program, id: RelationId) -> bool {
-    !program.environment.unlocated.contains(&id)
+    !program.is_unlocated(id)
 }
 
 /// Refuses a term such as `{a, b}` or `1..3` after `in`.
@@ -394,7 +394,7 @@ impl<'r> HintReader<'r> {
         let name = &self.plain.entry(atom.relation).name;
         let relation = self.program.relation_named(name).filter(|&id| id == atom.relation);
         if let Some(id) = relation
-            && (self.is_permanent(id) || !self.program.relation(id).observer)
+            && (self.is_permanent(id) || !self.program.is_observer(id))
         {
             return Ok(id);
         }
@@ -515,9 +515,8 @@ impl<'r> HintReader<'r> {
 
         let test = (comparator, self.value(cube, left)?, self.value(cube, right)?);
         self.infer_lattices(cube);
-        let is_ordering = !matches!(comparator, Comparator::Eq | Comparator::Ne);
         let mut types = [test.1, test.2].into_iter().filter_map(|side| self.lattice_of(side));
-        if is_ordering && types.any(|lattice| !lattice.is_total()) {
+        if comparator.is_ordering() && types.any(|lattice| !lattice.is_total()) {
             let help = "this lattice is only partly ordered, so compare its members, entries or \
                 fields, or move the comparison into a rule";
             return reject(left.span, help);

@@ -55,8 +55,7 @@ pub(super) fn check_rule(
     let has_lattice =
         rule.reads().chain([rule.head.relation]).any(|id| lattice_of(original(id)).is_some());
     let has_exact = rule.positive.iter().any(|atom| atom.exact);
-    let has_call =
-        rule.exprs().flat_map(Expr::subexpressions).any(|expr| matches!(expr, Expr::Apply(..)));
+    let has_call = rule.subexpressions().any(|expr| matches!(expr, Expr::Apply(..)));
     if !has_lattice && !has_exact && !has_call {
         return;
     }
@@ -109,7 +108,7 @@ impl<'a> Checker<'a> {
     /// have a constant or a repeated variable, which would test a growing value for equality.
     fn check_positive_atoms(&mut self, rule: &Rule, relations: &[Relation]) {
         let mut occurrences = vec![0; rule.variables.len()];
-        for term in rule.positive.iter().flat_map(|atom| &atom.terms).chain(&rule.location) {
+        for term in rule.positive_terms().chain(&rule.location) {
             if let Term::Variable(variable) = term {
                 occurrences[*variable] += 1;
             }
@@ -187,8 +186,8 @@ impl<'a> Checker<'a> {
                     {
                         self.diagnostics.push(type_mismatch(lattice, head.span));
                     }
-                    for variable in std::iter::once(&aggregate.variable).chain(&aggregate.keys) {
-                        self.require_final(&Expr::Variable(*variable), head.span, "an aggregate");
+                    for variable in aggregate.variables() {
+                        self.require_final(&Expr::Variable(variable), head.span, "an aggregate");
                     }
                 }
             }
@@ -253,8 +252,7 @@ fn may_have_sets(program: &Program) -> bool {
         ) => true,
         _ => false,
     };
-    let mut lattices = program.relations.iter().filter_map(|relation| relation.lattice.as_ref());
-    lattices.any(|lattice| !lattice.is_total())
+    program.lattices().any(|lattice| !lattice.is_total())
         || program.facts.iter().any(|given| given.fact.values.iter().any(contains_set))
         || program
             .all_rules()
@@ -277,8 +275,7 @@ fn reads_elements(rule: &Rule) -> bool {
     };
     let is_membership =
         |condition: &Condition| matches!(condition, Condition::Member { each: true, .. });
-    rule.exprs().flat_map(Expr::subexpressions).any(is_set_function)
-        || rule.conditions.iter().any(is_membership)
+    rule.subexpressions().any(is_set_function) || rule.conditions.iter().any(is_membership)
 }
 
 fn needless_exact(relation: &Relation, span: Span) -> Diagnostic {

@@ -27,12 +27,12 @@
 
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::graph::reachable;
+use dedalus::program::RulePart;
 use dedalus::program::rule::Comparator;
 use dedalus::program::{
-    Atom, Condition, Destination, Expr, Head, HeadTerm, NegatedTerm, Program, Relation, RelationId,
-    Rule, RuleKind, Term, VariableId, Visibility, When,
+    Atom, Condition, Destination, Expr, Head, HeadTerm, Program, Relation, RelationId, Rule,
+    RuleKind, Term, VariableId, Visibility, When,
 };
-use dedalus::program::{RuleOrigin, RulePart};
 use dedalus::source::Span;
 use itertools::Itertools;
 use std::collections::{BTreeMap, BTreeSet};
@@ -40,7 +40,7 @@ use std::collections::{BTreeMap, BTreeSet};
 /// Rewrites the observer rules on which properties depend, and warns about those that can see a
 /// fact before a history relation has recorded it.
 pub(super) fn align(program: &mut Program, diagnostics: &mut Vec<Diagnostic>) {
-    let properties = program.properties.iter().map(|property| property.relation).collect();
+    let properties = program.property_relations().collect();
     let mut observed = dependencies(&program.observers, properties, |_| true);
     // The atoms of a lemma mean "in some step", and a stated outcome reads one relation that
     // changes, so neither needs a common moment.
@@ -109,43 +109,21 @@ fn located_atoms(rule: &Rule) -> Vec<LocatedAtom> {
     });
     let negative = rule.negative.iter().map(|atom| LocatedAtom {
         relation: atom.relation,
-        location: as_term(&atom.terms[0]),
+        location: atom.terms[0].to_term(),
         is_negated: true,
     });
     positive.chain(negative).collect()
 }
 
-/// Returns the bound variable or the constant in a column of a negated atom, or `_` if it has
-/// neither.
-fn as_term(term: &NegatedTerm) -> Term {
-    match *term {
-        NegatedTerm::Expr(Expr::Variable(variable)) => Term::Variable(variable),
-        NegatedTerm::Expr(Expr::Constant(value)) => Term::Constant(value),
-        _ => Term::Anonymous,
-    }
-}
-
 /// Returns the variables that the head of a rule needs from its body, apart from the location.
 fn view_columns(rule: &Rule, node: Term) -> Vec<VariableId> {
-    let mut variables = BTreeSet::new();
-    for term in &rule.head.terms {
-        match term {
-            HeadTerm::Expr(expr) => variables.extend(expr.variables()),
-            HeadTerm::Aggregate(aggregate) => {
-                variables.extend(aggregate.keys.iter().chain([&aggregate.variable]))
-            }
-        }
-    }
+    let variables = BTreeSet::from_iter(rule.head.variables());
     variables.into_iter().filter(|&it| Term::Variable(it) != node && !rule.is_size(it)).collect()
 }
 
 fn head(relation: RelationId, columns: &[VariableId], span: Span) -> Head {
     let terms = columns.iter().map(|&variable| HeadTerm::Expr(Expr::Variable(variable))).collect();
     Head { relation, destination: Destination::Here, terms, span }
-}
-
-fn atom(relation: RelationId, terms: impl Iterator<Item = Term>, span: Span) -> Atom {
-    Atom { relation, terms: terms.collect(), time: None, exact: false, span }
 }
 
 /// The two kinds of hidden relation.
@@ -167,7 +145,7 @@ impl Aligner<'_> {
     /// Returns whether this is a relation of the nodes, other than a hidden one, whose facts can
     /// differ between steps.
     fn can_change(&self, relation: RelationId) -> bool {
-        !self.program.relation(relation).observer
+        !self.program.is_observer(relation)
             && !self.program.is_hidden(relation)
             && !self.is_static[relation]
     }
@@ -183,9 +161,8 @@ impl Aligner<'_> {
             // Two `#_` can be different nodes, and `notin p(#_)` is about all of them.
             Term::Anonymous => atoms.len() == 1 && rule.negative.is_empty(),
         };
-        let is_local = |atom: &LocatedAtom| {
-            atom.location == node && !self.program.relation(atom.relation).observer
-        };
+        let is_local =
+            |atom: &LocatedAtom| atom.location == node && !self.program.is_observer(atom.relation);
         if is_one_node && atoms.iter().all(is_local) { Some(node) } else { None }
     }
 
@@ -218,7 +195,7 @@ impl Aligner<'_> {
         };
         let mirrors_one_atom = rule.positive.iter().any(|atom| {
             changing == [atom.relation]
-                && self.program.relation(atom.relation).lattice.is_none()
+                && !self.program.merges(atom.relation)
                 && atom.terms[1..].iter().all(is_retained)
         });
         !mirrors_one_atom
@@ -231,7 +208,7 @@ impl Aligner<'_> {
     fn move_body_to_view(&mut self, rule: &mut Rule, node: Term) {
         let columns = view_columns(rule, node);
         let relation = self.add_relation(columns.len(), Hidden::View, rule.head.span);
-        let merges = |relation| self.program.relation(relation).lattice.is_some();
+        let merges = |relation| self.program.merges(relation);
 
         // The view is an operational rule, so the location moves out of its atoms.
         let mut view = Rule { head: head(relation, &columns, rule.head.span), ..rule.clone() };
@@ -252,7 +229,7 @@ impl Aligner<'_> {
 
         // The observer rule keeps its head, and reads only the view.
         let terms = std::iter::once(node).chain(columns.into_iter().map(Term::Variable));
-        rule.positive = vec![atom(relation, terms, rule.head.span)];
+        rule.positive = vec![Atom::new(relation, terms, rule.head.span)];
         rule.origin.part = RulePart::Bookkeeping;
         rule.conditions.clear();
         rule.negative.clear();
@@ -273,10 +250,10 @@ impl Aligner<'_> {
     /// has moved to another rule. We recognize it by its form, so that the output of
     /// `watershed expand` means the same as its input.
     fn is_marker(&self, relation: RelationId) -> bool {
-        let rules = self.program.rules.iter().filter(|rule| rule.head.relation == relation);
+        let rules = self.program.operational_rules_for(relation);
         let Ok(rule) = rules.exactly_one() else { return false };
         let Some(Term::Variable(node)) = rule.location else { return false };
-        let is_node = |side: &Expr| matches!(side, Expr::Variable(variable) if *variable == node);
+        let is_node = |side: &Expr| side.variable() == Some(node);
         match &rule.conditions[..] {
             [Condition::Compare { comparator: Comparator::Ne, left, right, .. }] => {
                 is_node(left) && is_node(right)
@@ -295,9 +272,8 @@ impl Aligner<'_> {
             .filter(|atom| !atom.is_negated || self.is_marker(atom.relation))
             .collect();
 
-        let positive = rule.positive.iter_mut().map(|atom| &mut atom.relation);
-        let negative = rule.negative.iter_mut().map(|atom| &mut atom.relation);
-        for (relation, atom) in positive.chain(negative).zip(&atoms) {
+        let span = rule.span;
+        for (relation, atom) in rule.reads_mut().zip(&atoms) {
             let Some(event) = events.iter().find(|event| event.location == atom.location) else {
                 continue;
             };
@@ -307,7 +283,7 @@ impl Aligner<'_> {
             {
                 // A marker is always empty, so it cannot guard the copy.
                 let guard = if event.is_negated { None } else { Some(event.relation) };
-                *relation = self.copy(*relation, guard, rule.span);
+                *relation = self.copy(*relation, guard, span);
             }
         }
     }
@@ -326,23 +302,11 @@ impl Aligner<'_> {
         if let Some(guard) = guard {
             let wildcards =
                 std::iter::repeat_n(Term::Anonymous, self.program.relation(guard).arity);
-            positive.push(atom(guard, wildcards, span));
+            positive.push(Atom::new(guard, wildcards, span));
         }
-        positive.push(atom(original, columns.iter().copied().map(Term::Variable), span));
+        positive.push(Atom::new(original, columns.iter().copied().map(Term::Variable), span));
 
-        let rule = Rule {
-            kind: RuleKind::Deductive,
-            head: head(relation, &columns, span),
-            location: None,
-            positive,
-            conditions: Vec::new(),
-            negative: Vec::new(),
-            variables: (1..=columns.len()).map(|column| format!("X{column}")).collect(),
-            sizes: Vec::new(),
-            can_err: false,
-            origin: RuleOrigin::default(),
-            span,
-        };
+        let rule = Rule { positive, ..Rule::over_variables(relation, columns.len(), span) };
         self.program.rules.push(rule);
         self.program.environment.events.insert(relation);
         self.copies.insert((original, guard), relation);
@@ -406,7 +370,7 @@ fn may_overlap(first: &Atom, second: &Atom) -> bool {
 
 /// Returns whether a snapshot can show a fact of this relation that no step has had yet.
 fn is_shown_early(program: &Program, relation: RelationId) -> bool {
-    if program.relation(relation).observer {
+    if program.is_observer(relation) {
         return false;
     }
     if !program.is_event(relation) {
@@ -417,7 +381,6 @@ fn is_shown_early(program: &Program, relation: RelationId) -> bool {
     // come from a given fact or from `restarted`.
     let causes = dependencies(&program.rules, vec![relation], |&read| program.is_event(read));
     causes.into_iter().any(|cause| {
-        program.relation(cause).is_edb()
-            || program.given_in_any_instance().contains(&(cause, When::Step(1)))
+        program.is_edb(cause) || program.given_in_any_instance().contains(&(cause, When::Step(1)))
     })
 }

@@ -11,7 +11,8 @@ use crate::plain::premises::EncodedLemma;
 use crate::tree::ItemKind;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::{
-    Premise, Program, Promise, Property, PropertyKind, Relation, RelationId, RelationKind, Rule,
+    BodyAtom, Premise, Program, Promise, Property, PropertyKind, Relation, RelationId,
+    RelationKind, Rule,
 };
 use dedalus::source::Span;
 use syntax::ast::{self, Name};
@@ -31,8 +32,7 @@ pub(super) fn read(
         program.relation(id).kind == RelationKind::Event && entries[id].given.has_static
     };
     program.premises.lasting = entries.ids().filter(is_lasting).collect();
-    let is_fixed =
-        |&id: &RelationId| program.relation(id).is_edb() && entries[id].given.are_fixed();
+    let is_fixed = |&id: &RelationId| program.is_edb(id) && entries[id].given.are_fixed();
     program.premises.fixed = entries.ids().filter(is_fixed).collect();
 
     move_initial_rules(program, plain, instance);
@@ -84,7 +84,7 @@ fn move_initial_rules(program: &mut Program, plain: &Plain, instance: &Instance)
 
         let Relation { name, .. } = program.relation(relation);
         let is_replaced = instance.replaces_inputs
-            && program.relation(relation).is_edb()
+            && program.is_edb(relation)
             && !instance.kept_inputs.contains(name);
         if !program.is_free_input(relation) && !is_replaced {
             program.premises.initial.push(rule);
@@ -165,9 +165,7 @@ impl AssumptionReader<'_> {
     /// Checks that the body of an `assume never` is about the instance, and not about what runs do.
     fn check_reads_only_inputs(&mut self, rule: &Rule) {
         let is_static = self.program.static_relations();
-        let positive = rule.positive.iter().map(|atom| (atom.relation, atom.time, atom.span));
-        let negative = rule.negative.iter().map(|atom| (atom.relation, atom.time, atom.span));
-        for (id, time, span) in positive.chain(negative) {
+        for BodyAtom { relation: id, time, span } in rule.atoms() {
             let relation = self.program.relation(id);
             let name = &relation.name;
             let is_event = relation.kind == RelationKind::Event && !self.program.is_built_in(id);

@@ -244,7 +244,7 @@ fn add_view(program: &mut Program, name: String, role: RelationId, span: Span) -
     let count = Aggregate { function, variable: member, keys: Vec::new(), log: None };
     let mut rule = Rule::without_body(view, vec![HeadTerm::Aggregate(count)], span);
     rule.variables.push("M".to_string());
-    rule.positive.push(atom(role, vec![Term::Variable(member)], span));
+    rule.positive.push(Atom::new(role, vec![Term::Variable(member)], span));
     program.rules.push(rule);
     view
 }
@@ -256,7 +256,7 @@ fn inequality(view: RelationId, other: RelationId, span: Span) -> Rule {
     let [left, right] = [VariableId(0), VariableId(1)];
     rule.variables = vec!["N".to_string(), "M".to_string()];
     for (relation, size) in [(view, left), (other, right)] {
-        rule.positive.push(atom(relation, vec![Term::Anonymous, Term::Variable(size)], span));
+        rule.positive.push(Atom::new(relation, vec![Term::Anonymous, Term::Variable(size)], span));
     }
     rule.conditions.push(Condition::Compare {
         comparator: Comparator::Ne,
@@ -298,7 +298,7 @@ fn bind_sizes(rule: &mut Rule, location: &[Term]) -> Vec<Span> {
         let is_read = rule.exprs().flat_map(Expr::variables).contains(&variable)
             || rule.positive.iter().any(|atom| atom.terms.contains(&term));
         if is_read {
-            rule.positive.push(atom(view, [location, &[term]].concat(), span));
+            rule.positive.push(Atom::new(view, [location, &[term]].concat(), span));
         }
     }
     reads.iter().map(|read| read.span).collect()
@@ -318,8 +318,4 @@ fn terms_of_hints(plain: &Plain) -> Vec<Span> {
         }
     }
     spans
-}
-
-fn atom(relation: RelationId, terms: Vec<Term>, span: Span) -> Atom {
-    Atom { relation, terms, time: None, exact: false, span }
 }

@@ -100,7 +100,7 @@ impl PendingCondition {
     fn targets(&self) -> Vec<VariableId> {
         match self {
             Self::Compare { comparator: Comparator::Eq, left, right, .. } => {
-                [left, right].into_iter().filter_map(as_variable).collect()
+                [left, right].into_iter().filter_map(Expr::variable).collect()
             }
             Self::Compare { .. } => Vec::new(),
             Self::Member { pattern, .. } => pattern.binds(),
@@ -112,10 +112,10 @@ impl PendingCondition {
         match self {
             Self::Compare { comparator, left, right, span } => match *binds {
                 [] => Condition::Compare { comparator, left, right, checked: false, span },
-                [variable] if as_variable(&left) == Some(variable) => {
+                [variable] if left.variable() == Some(variable) => {
                     Condition::Bind { variable, value: right, span }
                 }
-                [variable] if as_variable(&right) == Some(variable) => {
+                [variable] if right.variable() == Some(variable) => {
                     Condition::Bind { variable, value: left, span }
                 }
                 // The equation takes a tuple apart.
@@ -292,8 +292,4 @@ fn unbound_in(pattern: &Pattern, bound: &[bool]) -> Vec<VariableId> {
 
 fn distinct(variables: impl Iterator<Item = VariableId>) -> Vec<VariableId> {
     variables.sorted_unstable().dedup().collect()
-}
-
-fn as_variable(expr: &Expr) -> Option<VariableId> {
-    if let Expr::Variable(variable) = expr { Some(*variable) } else { None }
 }

@@ -13,7 +13,6 @@ use super::rules::RulesByRole;
 use crate::plain::Plain;
 use dedalus::program::{Condition, Expr, RelationId, RelationOrigin, Rule, RuleKind, scalar};
 use std::collections::BTreeMap;
-use syntax::ast::Comparator;
 
 /// Removes such rules, and returns them.
 pub(super) fn remove_writers(
@@ -72,6 +71,5 @@ fn is_false_threshold(condition: &Condition) -> bool {
         return false;
     };
     let (&Expr::Constant(left), &Expr::Constant(right)) = (left, right) else { return false };
-    !matches!(comparator, Comparator::Eq | Comparator::Ne)
-        && scalar::compare(*comparator, left, right, *checked) == Ok(false)
+    comparator.is_ordering() && scalar::compare(*comparator, left, right, *checked) == Ok(false)
 }

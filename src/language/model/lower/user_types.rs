@@ -15,7 +15,7 @@ use crate::plain::location::BodyLocation;
 use crate::plain::observers::RuleRole;
 use crate::tree::build::Builder;
 use crate::tree::{self, Action, RelationEntry};
-use dedalus::diagnostic::{Diagnostic, codes};
+use dedalus::diagnostic::{Diagnostic, any_fatal, codes};
 use dedalus::function::{Callable, Declared, Function, Monotonicity, UserFunction};
 use dedalus::lattice::{FiniteLattice, Lattice, NotALattice, UserLattice};
 use dedalus::program::clauses::FunctionClauses;
@@ -295,7 +295,7 @@ impl<'a> UserTypes<'a> {
 
         // Testing the laws runs the clauses, which is safe only if they are valid and terminate.
         let has_failed_type = self.types.values().any(|state| matches!(state, TypeState::Failed));
-        let can_run = !problems.iter().any(Diagnostic::is_fatal) && !has_failed_type;
+        let can_run = !any_fatal(&problems) && !has_failed_type;
         diagnostics.extend(problems);
         if can_run {
             self.check_joins(&callees, &context.constants.symbols, diagnostics);

@@ -5,7 +5,7 @@ use crate::plain::Plain;
 use crate::plain::observers::molly_crash;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::anywhere::ambiguous_locations;
-use dedalus::program::{Program, Property, RelationId, unsupported};
+use dedalus::program::{BodyAtom, Program, Property, RelationId, unsupported};
 use std::collections::BTreeSet;
 
 pub(super) fn check(
@@ -61,9 +61,7 @@ fn reject_round_features(
         };
 
         for rule in program.observers.iter().filter(|rule| rule.head.relation == head) {
-            let positive = rule.positive.iter().map(|atom| (atom.relation, atom.time, atom.span));
-            let negative = rule.negative.iter().map(|atom| (atom.relation, atom.time, atom.span));
-            for (relation, time, span) in positive.chain(negative) {
+            for BodyAtom { relation, time, span } in rule.atoms() {
                 if time.is_some() {
                     let help = "remember the fact: `first(X)@next :- r(X);` and \
                                 `first(X)@next :- first(X);`";
@@ -98,7 +96,7 @@ fn unlimited_inputs(program: &Program) -> impl Iterator<Item = Diagnostic> {
 fn mismatched_pre_and_post(program: &Program) -> Option<Diagnostic> {
     let pre = program.relation_named("pre")?;
     let post = program.relation_named("post")?;
-    let is_unlocated = |relation| program.environment.unlocated.contains(&relation);
+    let is_unlocated = |relation| program.is_unlocated(relation);
     let (unlocated, located) = match (is_unlocated(pre), is_unlocated(post)) {
         (true, false) => (program.relation(pre), program.relation(post)),
         (false, true) => (program.relation(post), program.relation(pre)),
@@ -122,7 +120,7 @@ fn fact_beside_unlocated(program: &Program) -> Option<Diagnostic> {
     let (id, span) = in_instance.chain(with_body).find(|&(id, _)| {
         let relation = program.relation(id);
         let must_meet = relation.lattice.is_some() || ["pre", "post"].contains(&&*relation.name);
-        must_meet && program.environment.unlocated.contains(&id)
+        must_meet && program.is_unlocated(id)
     })?;
 
     let name = &program.relation(id).name;

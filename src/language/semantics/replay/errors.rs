@@ -59,7 +59,7 @@ impl ImpossibleStep {
                 format!(
                     "{place} fires {}, which waits for the shorter timer {}",
                     program.show_fact(self.node, timer),
-                    program.show_fact(shorter.node, &shorter.fact)
+                    shorter.show(program)
                 )
             }
             StepError::SeveralSenders { fact } => {
@@ -251,7 +251,7 @@ impl LassoError {
 
     /// Describes the problem in one sentence without a full stop.
     pub fn describe(&self, program: &Program) -> String {
-        let show = |message: &LocatedFact| program.show_fact(message.node, &message.fact);
+        let show = |message: &LocatedFact| message.show(program);
         match self {
             LassoError::Impossible(step) => step.describe(program),
             LassoError::NoLoop => {
@@ -408,7 +408,7 @@ impl ClaimError {
         match self {
             ClaimError::Lasso(error) => error.describe(program),
             ClaimError::WrongOutcome { fact, claimed } => {
-                let fact = program.show_fact(fact.node, &fact.fact);
+                let fact = fact.show(program);
                 let (claim, truth) =
                     if *claimed { ("does", "does not become") } else { ("does not", "becomes") };
                 format!(
@@ -447,7 +447,7 @@ impl ClaimError {
                 )
             }
             ClaimError::OtherChoice(fact) => {
-                let fact = program.show_fact(fact.node, &fact.fact);
+                let fact = fact.show(program);
                 format!(
                     "the runs make different choices, which `choice` allows: only one of them \
                      has {fact}"

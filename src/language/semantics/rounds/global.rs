@@ -16,8 +16,8 @@
 
 use dedalus::lattice::Lattice;
 use dedalus::program::{
-    Atom, Destination, Expr, HeadTerm, NegatedAtom, NegatedTerm, Program, Relation, RelationId,
-    Rule, RuleId, RuleKind, Term, Value, VariableId,
+    Destination, Expr, HeadTerm, NegatedAtom, NegatedTerm, Program, Relation, RelationId, Rule,
+    RuleId, RuleKind, Term, Value, VariableId,
 };
 use dedalus::source::Span;
 use std::collections::{BTreeMap, BTreeSet};
@@ -88,7 +88,7 @@ impl RoundProgram {
         }
         let observed_rounds = numbered_reads
             .into_iter()
-            .filter(|&(relation, _)| program.relation(relation).observer)
+            .filter(|&(relation, _)| program.is_observer(relation))
             .map(|(_, time)| time)
             .collect();
         let crash = program.crash_relation();
@@ -158,12 +158,11 @@ impl RoundProgram {
 
 /// Returns the relation and the round of each atom `r(…)@k` in some rules.
 fn round_reads(rules: &[Rule]) -> BTreeSet<(RelationId, u64)> {
-    let mut reads = BTreeSet::new();
-    for rule in rules {
-        reads.extend(rule.positive.iter().filter_map(|atom| Some((atom.relation, atom.time?))));
-        reads.extend(rule.negative.iter().filter_map(|atom| Some((atom.relation, atom.time?))));
-    }
-    reads
+    rules
+        .iter()
+        .flat_map(Rule::atoms)
+        .filter_map(|atom| Some((atom.relation, atom.time?)))
+        .collect()
 }
 
 struct Translator<'p> {
@@ -237,19 +236,14 @@ impl<'p> Translator<'p> {
         };
         let here = location_expr(location);
         translated.location = None;
-        for atom in &mut translated.positive {
-            atom.terms.insert(0, location);
-        }
-        for atom in &mut translated.negative {
-            atom.terms.insert(0, NegatedTerm::Expr(here.clone()));
-        }
+        translated.locate_atoms(location);
 
         // Facts of a named round do not imply that the node takes a step now.
         let reads_current_round = rule.positive.iter().any(|atom| atom.time.is_none());
         let is_at_no_node =
             matches!(location, Term::Constant(value) if self.program.node_of(value).is_none());
         if rule.kind != RuleKind::Deductive || !reads_current_round || is_at_no_node {
-            add_guard(&mut translated, self.stepping, location);
+            translated.add_atom(self.stepping, vec![location]);
         }
         let destination = match &rule.head.destination {
             Destination::Here => here.clone(),
@@ -282,13 +276,13 @@ impl<'p> Translator<'p> {
         match &sender {
             Expr::Constant(value) if self.program.node_of(*value).is_none() => {
                 // This guard is never true, so it switches the rule off.
-                add_guard(&mut translated, self.network, Term::Constant(*value));
+                translated.add_atom(self.network, vec![Term::Constant(*value)]);
             }
             Expr::Constant(value) if rule.kind != RuleKind::Deductive => {
-                add_guard(&mut translated, self.stepping, Term::Constant(*value));
+                translated.add_atom(self.stepping, vec![Term::Constant(*value)]);
             }
             Expr::Variable(variable) if rule.kind != RuleKind::Deductive => {
-                add_guard(&mut translated, self.stepping, Term::Variable(*variable));
+                translated.add_atom(self.stepping, vec![Term::Variable(*variable)]);
             }
             _ => {}
         }
@@ -307,7 +301,7 @@ impl<'p> Translator<'p> {
     /// Returns a new variable that ranges over all nodes.
     fn add_node_variable(&mut self, rule: &mut Rule) -> Expr {
         let variable = fresh_variable(rule);
-        add_guard(rule, self.network, Term::Variable(variable));
+        rule.add_atom(self.network, vec![Term::Variable(variable)]);
         Expr::Variable(variable)
     }
 
@@ -370,27 +364,11 @@ impl<'p> Translator<'p> {
 }
 
 fn fresh_variable(rule: &mut Rule) -> VariableId {
-    rule.variables.push(format!("_location{}", rule.variables.len()));
-    VariableId(rule.variables.len() as u32 - 1)
-}
-
-/// Adds a positive atom with one column to the body.
-fn add_guard(rule: &mut Rule, relation: RelationId, term: Term) {
-    rule.positive.push(Atom {
-        relation,
-        terms: vec![term],
-        time: None,
-        exact: false,
-        span: rule.span,
-    });
+    rule.add_variable(&format!("_location{}", rule.variables.len()))
 }
 
 fn location_expr(term: Term) -> Expr {
-    match term {
-        Term::Constant(value) => Expr::Constant(value),
-        Term::Variable(variable) => Expr::Variable(variable),
-        Term::Anonymous => unreachable!("internal error: a location without a name"),
-    }
+    term.to_expr().expect("internal error: a location without a name")
 }
 
 /// Returns the location of the first atom in the source that has one. A negated atom whose location

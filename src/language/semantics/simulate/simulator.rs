@@ -5,9 +5,10 @@ use super::Simulation;
 use crate::budget::Budget;
 use crate::eval::{EvalError, LocalStep as _, StepResult};
 use crate::facts::FactSet;
+use crate::threads::lock;
 use dedalus::program::{Fact, NodeId, Program};
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard};
 
 /// All that the result of a local step depends on. Its facts are I in semantics §2.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -40,7 +41,7 @@ pub(super) struct StepMemo(Arc<Mutex<BTreeMap<StepInput, StepResult<FactSet>>>>)
 
 impl StepMemo {
     fn results(&self) -> MutexGuard<'_, BTreeMap<StepInput, StepResult<FactSet>>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.0)
     }
 }
 

@@ -5,6 +5,7 @@ use super::{Answered, Command};
 use crate::codes::{self, Code, UNKNOWN_CODE};
 use crate::session::{Budget, Session};
 use dedalus::diagnostic::Diagnostic;
+use itertools::Itertools;
 use questions::Settings;
 use questions::json::{CodeObject, ExplanationObject};
 use questions::report::Exit;
@@ -42,9 +43,7 @@ impl Command for Explain {
 
 /// Returns all codes, sorted: errors, notes, warnings.
 fn all_codes() -> Vec<Code> {
-    let mut codes: Vec<Code> = codes::table().map(|entry| entry.code).collect();
-    codes.sort_unstable();
-    codes
+    codes::table().map(|entry| entry.code).sorted_unstable().collect()
 }
 
 fn object(code: Code) -> CodeObject {

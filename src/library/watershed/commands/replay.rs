@@ -85,9 +85,7 @@ fn replay_schedule(
     let mut run = replay_without_claim(program, schedule, budget)?;
     if run.failure.is_none() && !run.violated.is_empty() {
         let lemmas_last = run.violated.iter().sorted_by_key(|property| property.is_lemma());
-        let names = Vec::from_iter(
-            lemmas_last.map(|property| format!("`{}`", program.show_property(property))),
-        );
+        let names = Vec::from_iter(lemmas_last.map(|property| program.quote_property(property)));
         run.claim += &format!(" that violates {}", conjoined(&names, MAX_LISTED));
     }
     Ok(run)

@@ -13,7 +13,7 @@ use dedalus::diagnostic::Diagnostic;
 use dedalus::program::{Program, Property, PropertyKind};
 use dedalus::source::SourceMap;
 use machine::{SchedulingPolicy, SimulatedRun, SimulationEnd, run_with};
-use questions::json::{CostObject, RunObject, Statistics, nodes, outputs};
+use questions::json::{CostObject, RunObject, Statistics, outputs};
 use questions::keywords::{RunSemantics, RunVerdict};
 use questions::limits::allows_faults;
 use questions::report::{Answer, Exit};
@@ -133,7 +133,7 @@ fn check_properties(
         program.properties.iter().partition(|property| property.kind == PropertyKind::Reachable);
     // No run violates `reachable`, but we evaluate it last if its rules can fail, because `replay`
     // would report that.
-    if program.observers.iter().any(|rule| rule.can_err) {
+    if program.can_observers_err() {
         properties.extend(reachable);
     }
 
@@ -204,7 +204,7 @@ fn base_object(
         semantics,
         verdict,
         basis,
-        nodes: nodes(&model.program),
+        nodes: model.program.node_names(),
         outputs: outputs(&model.program),
         network: model.program.order.into(),
         schedule: None,
@@ -290,7 +290,7 @@ impl RunAnswer<'_> {
             let names: Vec<String> = self
                 .violations
                 .iter()
-                .map(|violation| format!("`{}`", program.show_property(&violation.property)))
+                .map(|violation| program.quote_property(&violation.property))
                 .collect();
             return format!("this run violates {}", listed(&names, MAX_LISTED));
         }
@@ -380,8 +380,8 @@ impl Answer for RunAnswer<'_> {
 
         RunObject {
             schedule: Some(run.schedule.show(program)),
-            stem: stem.iter().map(|record| StepObject::new(program, record)).collect(),
-            cycle: cycle.iter().map(|record| StepObject::new(program, record)).collect(),
+            stem: StepObject::list(program, stem),
+            cycle: StepObject::list(program, cycle),
             ultimate_model: self.outcome(),
             invariants: invariants.collect(),
             cost: Some(cost(model, run, stem.len())),

@@ -218,7 +218,7 @@ fn current_facts(
     relation: RelationId,
 ) -> Result<Vec<Fact>, EvalError> {
     let program = simulation.program();
-    if program.relation(relation).observer {
+    if program.is_observer(relation) {
         return Ok(simulation.snapshot(relation, VisibleNodes::All)?.unwrap_or_default());
     }
     let mut facts = Vec::new();

@@ -232,7 +232,7 @@ impl Walker<'_> {
             }
             WalkAction::Finish => return Ok(Some(self.finish(stem))),
         }
-        Ok(Some(Schedule { stem, cycle: Vec::new() }))
+        Ok(Some(Schedule::without_loop(stem)))
     }
 
     /// Returns the step that these indexes select, if they are valid.

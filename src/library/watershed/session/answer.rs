@@ -1,6 +1,6 @@
 //! Gives the answer of any command in any format.
 
-use super::{Format, Session, Verbosity, interim};
+use super::{Format, Session, Verbosity};
 use crate::codes;
 use dedalus::diagnostic::Diagnostic;
 use dedalus::escape;
@@ -14,6 +14,7 @@ use render::document::{
 };
 use render::formats::{FORMATS, RunWriter};
 use render::{page, terminal};
+use semantics::threads::lock;
 use serde::Serialize;
 use verify::statistics::SearchStatistics;
 
@@ -33,7 +34,7 @@ impl Session {
         let exit = if self.state().failed_to_write { Exit::Invalid } else { answer.exit() };
         self.keep_plain_answer(answer);
         let rendered = self.render(answer);
-        *interim::lock(&self.shared.plain_answer) = None;
+        *lock(&self.shared.plain_answer) = None;
 
         let exit = match &rendered {
             Ok(text) => self.deliver(answer, text, exit),

@@ -21,9 +21,10 @@ use render::terminal;
 use search::checkpoint::Checkpoints;
 use semantics::StepRecord;
 use semantics::budget::Bound;
+use semantics::threads::lock;
 use serde_json::Value;
 use std::collections::BTreeMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::Mutex;
 use std::time::Instant;
 use verify::statistics::SearchStatistics;
 
@@ -60,10 +61,6 @@ pub(crate) struct State {
     pub sizes: Option<SizeSweep>,
     /// What a search has last reported.
     pub search: SearchProgress,
-}
-
-pub(super) fn lock<T>(shared: &Mutex<T>) -> MutexGuard<'_, T> {
-    shared.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 impl Session {

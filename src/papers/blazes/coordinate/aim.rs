@@ -27,7 +27,7 @@ pub(crate) fn print_model<'a>(
     program: &Program,
     facts: impl IntoIterator<Item = &'a LocatedFact>,
 ) -> PrintedModel {
-    facts.into_iter().map(|fact| program.show_fact(fact.node, &fact.fact)).collect()
+    facts.into_iter().map(|fact| fact.show(program)).collect()
 }
 
 /// Returns whether a model contains all of these facts.

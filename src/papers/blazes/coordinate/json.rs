@@ -9,7 +9,7 @@ use crate::coordinate::answer::{CoordinateCase, plan_name, regressions};
 use crate::coordinate::{Aim, Coordinated, MeasuredRun, PlanAttempt, Price};
 use crate::keywords::CoordinateVerdict;
 use itertools::Itertools;
-use questions::json::{SpanObject, instance_assumptions, nodes, outputs};
+use questions::json::{SpanObject, instance_assumptions, outputs};
 use questions::series::view::RefutationObject;
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -160,7 +160,7 @@ impl CoordinateObject {
             program: files.to_vec(),
             verdict: answer.verdict(),
             basis: basis.to_string(),
-            nodes: nodes(program),
+            nodes: program.node_names(),
             outputs: outputs(program),
             assumptions: instance_assumptions(program, sources),
             before: Verdict::Inconclusive.name(),
@@ -285,7 +285,7 @@ fn plan_object(case: &CoordinateCase<'_>, coordinated: &Coordinated) -> PlanObje
         transitions: trial.search.transitions,
         model: trial.model.as_ref().map(|model| model.iter().cloned().collect()),
         run: trial.measured.map(run_cost),
-        silenced: trial.silenced.iter().map(|&id| case.program.relation(id).name.clone()).collect(),
+        silenced: case.program.relation_names(&trial.silenced),
     }
 }
 

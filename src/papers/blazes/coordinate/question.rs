@@ -259,7 +259,7 @@ fn normalize_aims(aims: &mut [String], model: &AnalyzedProgram) -> Result<Vec<St
     let mut relations = Vec::new();
     for text in aims {
         let aim = parse_fact(program, "--aim", text, None)?;
-        *text = program.show_fact(aim.node, &aim.fact);
+        *text = aim.show(program);
         relations.push(program.relation(aim.fact.relation).name.clone());
     }
     Ok(relations.into_iter().unique().collect())

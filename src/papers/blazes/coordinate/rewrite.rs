@@ -31,7 +31,7 @@ pub use plan::{CoordinationPlan, QueueSite, QueuedCopies, SealMethod, Sealing};
 
 use classifier::persistence;
 use context::RewriteContext;
-use dedalus::program::{Program, RelationId, RuleKind};
+use dedalus::program::{Program, RelationId};
 use editor::RuleEditor;
 use model::Model;
 use once::OnceRules;
@@ -106,13 +106,8 @@ pub(crate) fn with_permanent_inputs(program: &Program, model: &Model) -> String 
     }
 
     let is_persisted = persistence::guarded(program);
-    let transient_messages: BTreeSet<RelationId> = program
-        .rules
-        .iter()
-        .filter(|rule| rule.kind == RuleKind::Async)
-        .map(|rule| rule.head.relation)
-        .filter(|&id| !is_persisted[id])
-        .collect();
+    let transient_messages: BTreeSet<RelationId> =
+        program.async_heads().filter(|&id| !is_persisted[id]).collect();
     let mut writer = CoordinationWriter::new(program, &names);
     for id in transient_messages {
         let relation = program.relation(id);

@@ -32,7 +32,7 @@ pub fn document(answer: &Coordination) -> Document<'_> {
             .push(view::next(Vec::new(), &coverage::next_steps(program, &answer.coverage)));
     }
 
-    let points = answer.model.analysis.points_of_order.iter().map(|point| point.span).collect();
+    let points = answer.model.analysis.spans_of_points();
     let mut listings = vec![DocumentPart::new("program", vec![Block::Program(sources, points)])];
     if let Some(text) = &answer.text
         && answer.verdict() == CoordinateVerdict::Found

@@ -34,10 +34,9 @@ mod replicas;
 pub use replicas::{ReplicaMismatch, compare_replicas};
 
 use classifier::analyze;
-use dedalus::program::RuleOrigin;
 use dedalus::program::{
-    Atom, Destination, Expr, Fact, Head, HeadTerm, LocatedFact, Program, Relation, RelationId,
-    RelationKind, Rule, RuleKind, Term, VariableId,
+    Atom, Fact, LocatedFact, Program, Relation, RelationId, RelationKind, Rule, RuleKind, Term,
+    VariableId,
 };
 use dedalus::schedule::Schedule;
 use search::explore::SearchProgress;
@@ -288,30 +287,7 @@ fn with_history_output(program: &Program, relation: RelationId) -> Program {
 
 /// Returns the rule `to(X̄) :- from(X̄)` of the given kind, with the arity and span of `source`.
 fn copy_rule(source: &Relation, kind: RuleKind, from: RelationId, to: RelationId) -> Rule {
-    let variables = || (0..source.arity as u32).map(VariableId);
-    let span = source.span;
-    Rule {
-        origin: RuleOrigin::default(),
-        kind,
-        head: Head {
-            relation: to,
-            destination: Destination::Here,
-            terms: variables().map(|variable| HeadTerm::Expr(Expr::Variable(variable))).collect(),
-            span,
-        },
-        location: None,
-        positive: vec![Atom {
-            relation: from,
-            terms: variables().map(Term::Variable).collect(),
-            exact: false,
-            time: None,
-            span,
-        }],
-        conditions: Vec::new(),
-        negative: Vec::new(),
-        variables: variables().map(|variable| format!("X{}", variable.0 + 1)).collect(),
-        sizes: Vec::new(),
-        can_err: false,
-        span,
-    }
+    let terms = VariableId::range(source.arity).map(Term::Variable);
+    let positive = vec![Atom::new(from, terms, source.span)];
+    Rule { kind, positive, ..Rule::over_variables(to, source.arity, source.span) }
 }

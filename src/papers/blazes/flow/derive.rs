@@ -224,8 +224,8 @@ impl GraphBuilder<'_> {
         component: usize,
         inputs: &BTreeSet<RelationId>,
     ) -> Vec<RelationId> {
-        (0..self.program.relations.len() as u32)
-            .map(RelationId)
+        self.program
+            .relation_ids()
             .filter(|relation| self.owners.has_inductive_rule[*relation])
             .filter(|relation| {
                 inputs.contains(relation) || self.owners.is_local(component, *relation)

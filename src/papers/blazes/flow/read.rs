@@ -48,27 +48,21 @@ pub struct ParsedDescription {
 
 /// Reads a description, but not the program that it may name. [`super::question::read`] does both.
 pub fn read(input: &SourceInput) -> ParsedDescription {
+    let unreadable = |sources, problem| ParsedDescription {
+        sources,
+        diagnostics: vec![problem],
+        ..ParsedDescription::default()
+    };
+
     let mut sources = SourceMap::new();
     let (name, text) = match read_text(input) {
         Ok(read) => read,
-        Err(problem) => {
-            return ParsedDescription {
-                sources,
-                diagnostics: vec![*problem],
-                ..ParsedDescription::default()
-            };
-        }
+        Err(problem) => return unreadable(sources, *problem),
     };
     let file = sources.add(name, text);
     let root = match yaml::parse(&sources, file) {
         Ok(root) => root,
-        Err(problem) => {
-            return ParsedDescription {
-                sources,
-                diagnostics: vec![*problem],
-                ..ParsedDescription::default()
-            };
-        }
+        Err(problem) => return unreadable(sources, *problem),
     };
     if let Some(program) = program::named_files(&root) {
         return ParsedDescription {

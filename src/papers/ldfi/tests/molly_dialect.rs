@@ -1,8 +1,8 @@
 //! Tests programs that are written for Molly. There is a test for each special case that they rely
 //! on (semantics §5), with results that were derived by hand.
 
-use crate::running::{outcome, round};
-use dedalus::program::{NodeId, Program};
+use crate::running::{node, outcome, round};
+use dedalus::program::Program;
 use ldfi::{Crash, CrashMode, FaultSet, Omission, Specification, SynchronousRun, run};
 use model::ResolveOptions;
 use semantics::budget::Budget;
@@ -30,10 +30,6 @@ fn run_with(program: &Program, faults: &FaultSet) -> SynchronousRun {
         Specification { eot: 4, eff: 3, crashes: 1, crash_mode: CrashMode::LosesSends };
     run(program, &RoundProgram::new(program), &specification, faults, &Budget::default())
         .expect("no rule errs")
-}
-
-fn node(program: &Program, name: &str) -> NodeId {
-    program.node_ids().find(|&node| program.show_node(node) == name).expect("a node")
 }
 
 fn omission(program: &Program, time: u64, from: &str, to: &str) -> FaultSet {

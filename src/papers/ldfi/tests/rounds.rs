@@ -215,7 +215,7 @@ proptest! {
         match (node_by_node(&program, &spec, &picked), global) {
             (Ok(expected), Ok(found)) => {
                 for (expected, found) in expected.iter().zip(&found.rounds) {
-                    let expected: BTreeSet<String> = expected.iter().map(|f| program.show_fact(f.node, &f.fact)).collect();
+                    let expected: BTreeSet<String> = expected.iter().map(|f| f.show(&program)).collect();
                     let found: BTreeSet<String> = found.derived.iter().map(|f| program.show_global_fact(f)).collect();
                     prop_assert_eq!(expected, found);
                 }

@@ -11,8 +11,8 @@ use super::{Consequence, Unroller};
 use crate::circuit::{CircuitGate, GateId, GateLiteral};
 use dedalus::program::rule::Aggregate;
 use dedalus::program::{
-    Condition, Expr, Fact, HeadTerm, NegatedAtom, NegatedTerm, Program, RelationId, Rule, RuleKind,
-    Value, VariableId,
+    Condition, Expr, Fact, NegatedAtom, NegatedTerm, Program, RelationId, Rule, RuleKind, Value,
+    VariableId,
 };
 use rustc_hash::FxHashMap;
 use semantics::budget::Bound;
@@ -67,7 +67,7 @@ impl Unroller<'_> {
         }
 
         let mut consequences = Vec::new();
-        for rule in program.rules.iter().filter(|rule| rule.kind != RuleKind::Deductive) {
+        for rule in program.temporal_rules() {
             if rule.head.is_aggregated() {
                 consequences.extend(self.ground_aggregated(rule, table)?);
             } else {
@@ -176,12 +176,7 @@ impl Unroller<'_> {
         rule: &Rule,
         table: &mut PossibleFacts,
     ) -> Result<Vec<Consequence>, Bound> {
-        let mut aggregates: Vec<&Aggregate> = Vec::new();
-        for term in &rule.head.terms {
-            if let HeadTerm::Aggregate(aggregate) = term {
-                aggregates.push(aggregate);
-            }
-        }
+        let aggregates = Vec::from_iter(rule.head.aggregates());
 
         let mut consequences = Vec::new();
         for (plain_columns, members) in self.ground_groups(rule, &aggregates, table)? {
@@ -219,9 +214,10 @@ impl Unroller<'_> {
                 .or_insert_with(|| vec![GatedMembers::new(); aggregates.len()]);
             for (members, aggregate) in group.iter_mut().zip(aggregates) {
                 // `aggregate.keys` tell apart members of one group that have the same value.
-                let variables = std::iter::once(&aggregate.variable).chain(&aggregate.keys);
-                let tuple =
-                    variables.map(|&variable| value_of(&ground.binding, variable)).collect();
+                let tuple = aggregate
+                    .variables()
+                    .map(|variable| value_of(&ground.binding, variable))
+                    .collect();
                 let gate = *members.entry(tuple).or_insert_with(|| self.add_pending_gate());
                 self.builder.add_rule(gate, ground.body.clone());
             }
@@ -298,12 +294,7 @@ impl Unroller<'_> {
 /// Interleaves the plain columns of a group with the results of its aggregates, in the order of the
 /// head.
 fn aggregated_head(rule: &Rule, plain_columns: &[Value], results: &[Value]) -> Fact {
-    let mut plain_columns = plain_columns.iter();
-    let mut results = results.iter();
-    let columns = rule.head.terms.iter().filter_map(|term| match term {
-        HeadTerm::Expr(_) => plain_columns.next(),
-        HeadTerm::Aggregate(_) => results.next(),
-    });
+    let columns = rule.head.interleave(plain_columns, results);
     Fact { relation: rule.head.relation, values: columns.copied().collect() }
 }
 
@@ -385,9 +376,5 @@ fn existentials_agree(atom: &NegatedAtom, values: &[Value]) -> bool {
 
 /// Returns the columns of a head that are not aggregates.
 fn plain_head_columns(rule: &Rule, binding: &PartialBinding) -> Result<Vec<Value>, Rejection> {
-    let plain = rule.head.terms.iter().filter_map(|term| match term {
-        HeadTerm::Expr(expr) => Some(evaluate(expr, binding)),
-        HeadTerm::Aggregate(_) => None,
-    });
-    plain.collect()
+    rule.head.exprs().map(|expr| evaluate(expr, binding)).collect()
 }

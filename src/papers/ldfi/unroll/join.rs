@@ -142,11 +142,7 @@ impl<'r> GateJoinPlan<'r> {
     ) -> Level {
         let (index, columns) = self.order[depth];
         let atom = &self.rule.positive[index];
-        let value_in = |column: usize| match atom.terms[column] {
-            Term::Constant(value) => Some(value),
-            Term::Variable(variable) => binding[variable],
-            Term::Anonymous => None,
-        };
+        let value_in = |column: usize| atom.terms[column].value(binding);
         let key: Vec<Value> = columns.iter().filter_map(value_in).collect();
         let candidates = table.matching(atom.relation, columns, &key).into_iter();
         Level { atom: index, candidates, trail_length }

@@ -8,7 +8,7 @@ use dedalus::program::{Fact, NodeId, Program};
 use semantics::rounds::global::RoundProgram;
 use semantics::rounds::specification::{CrashMode, FaultSet};
 use semantics::rounds::{
-    SynchronousRun, crash_facts, earlier_round_facts, given_facts, located, unary_fact,
+    SynchronousRun, crash_facts, earlier_round_facts, given_facts, located, status_facts,
 };
 use std::collections::BTreeSet;
 use witness::provenance::RankedMoment;
@@ -77,12 +77,7 @@ impl<'g> MomentBuilder<'_, 'g> {
     fn round(&self, index: usize, previous: Option<&RankedMoment<'g>>) -> RankedMoment<'g> {
         let MomentBuilder { program, global, run, observed, .. } = *self;
         let time = index as u64 + 1;
-        let mut auxiliary = BTreeSet::new();
-        for node in program.node_ids() {
-            let status = if self.takes_step(node, time) { global.stepping } else { global.stopped };
-            auxiliary.insert(unary_fact(status, program.node_value(node)));
-            auxiliary.insert(unary_fact(global.network, program.node_value(node)));
-        }
+        let mut auxiliary = status_facts(program, global, |node| self.takes_step(node, time));
         auxiliary.extend(crash_facts(program, global.crash_in_rounds, self.faults));
         let earlier_snapshots = &observed[..index.min(observed.len())];
         auxiliary.extend(earlier_round_facts(
@@ -132,10 +127,7 @@ impl<'g> MomentBuilder<'_, 'g> {
 
         let crashes = run.outcome.iter().filter(|fact| Some(fact.relation) == global.crash);
         initial.extend(crashes.cloned());
-        for &node in &program.nodes {
-            initial.insert(unary_fact(global.stepping, node));
-            initial.insert(unary_fact(global.network, node));
-        }
+        initial.extend(status_facts(program, global, |_| true));
         initial.extend(earlier_round_facts(program, global, eot as u64, &run.rounds, observed));
 
         let facts = run.outcome.iter().chain(&initial).cloned().collect();

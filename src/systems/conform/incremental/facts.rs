@@ -306,12 +306,7 @@ impl RelationFacts {
 
 /// Returns the value of each column of an atom, or `None` if it is not bound yet.
 fn pattern_of(atom: &Atom, binding: &Binding) -> Vec<Option<Value>> {
-    let value = |term: &Term| match *term {
-        Term::Constant(value) => Some(value),
-        Term::Variable(variable) => binding[variable],
-        Term::Anonymous => None,
-    };
-    atom.terms.iter().map(value).collect()
+    atom.terms.iter().map(|term| term.value(binding)).collect()
 }
 
 /// Returns the value of each column of a negated atom, or `None` for an existential variable.

@@ -7,7 +7,7 @@
 
 use super::Change;
 use dedalus::aggregate::{AggregateBehavior, AggregateFunction, AggregateTotals};
-use dedalus::program::{HeadTerm, Rule, Value, scalar};
+use dedalus::program::{Rule, Value, scalar};
 use itertools::izip;
 use semantics::eval::RuntimeError;
 use semantics::eval::naive::GroupMembers;
@@ -28,10 +28,7 @@ struct Tuples {
 }
 
 fn aggregate_functions(rule: &Rule) -> impl Iterator<Item = AggregateFunction> {
-    rule.head.terms.iter().filter_map(|term| match term {
-        HeadTerm::Aggregate(aggregate) => Some(aggregate.function),
-        HeadTerm::Expr(_) => None,
-    })
+    rule.head.aggregates().map(|aggregate| aggregate.function)
 }
 
 impl AggregateGroup {
@@ -65,13 +62,8 @@ impl AggregateGroup {
             return Some(Err(error));
         }
 
-        let mut key_values = key.iter().copied();
-        let mut aggregate_values = results.into_iter().filter_map(Result::ok).flatten();
-        let row = rule.head.terms.iter().filter_map(|term| match term {
-            HeadTerm::Expr(_) => key_values.next(),
-            HeadTerm::Aggregate(_) => aggregate_values.next(),
-        });
-        Some(Ok(row.collect()))
+        let aggregates = results.into_iter().filter_map(Result::ok).flatten();
+        Some(Ok(rule.head.interleave(key.iter().copied(), aggregates).collect()))
     }
 }
 

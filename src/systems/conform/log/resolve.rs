@@ -123,7 +123,7 @@ impl<'p> Resolver<'p> {
         let mut state = ExactState::default();
         for (name, facts) in &line.state {
             let Some(relation) =
-                program.relation_named(name).filter(|&id| !program.relation(id).observer)
+                program.relation_named(name).filter(|&id| !program.is_observer(id))
             else {
                 let message = format!("`{name}` is no relation of a node");
                 let error = Diagnostic::at(codes::LOG_LINE, line.span, message, "under `state`");
@@ -175,7 +175,7 @@ impl<'p> Resolver<'p> {
     /// An input must be an event, or belong to a `may` or `must` rule.
     fn resolve_input(&mut self, string: &LoggedString, node: NodeId) -> Option<Fact> {
         let fact = self.resolve_local_fact(string, node)?;
-        if self.program.environment.inputs.iter().any(|rule| rule.relation == fact.relation) {
+        if self.program.takes_input(fact.relation) {
             return Some(fact);
         }
 

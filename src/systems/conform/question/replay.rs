@@ -9,7 +9,6 @@ use crate::matching::{MatchedRun, MatchedStep};
 use dedalus::program::{Fact, InitialFact, Program, Property, PropertyKind, RelationKind, When};
 use dedalus::schedule::{Delivered, Schedule};
 use dedalus::source::{FileId, Span};
-use itertools::Itertools;
 use semantics::budget::Budget;
 use semantics::eval::{StepResult, naive};
 use semantics::log::{LogGuarantees, LoggedStep};
@@ -248,12 +247,7 @@ impl<'a> LogProblem<'a> {
     ) -> ExplainingRun {
         let (stem, logged) = steps.map(|matched| (matched.step.clone(), matched.log_index)).unzip();
         let instance = if self.guarantees.has_inputs { Some(instance_text(program)) } else { None };
-        ExplainingRun {
-            schedule: Schedule { stem, cycle: Vec::new() },
-            instance,
-            logged,
-            evaluated,
-        }
+        ExplainingRun { schedule: Schedule::without_loop(stem), instance, logged, evaluated }
     }
 }
 
@@ -312,7 +306,7 @@ fn violated_invariant(
             .whole_snapshot(VisibleNodes::All)
             .map_err(StepError::Observe)?
             .unwrap_or_default();
-        facts.retain(|fact| program.relation(fact.relation).observer);
+        facts.retain(|fact| program.is_observer(fact.relation));
     }
     if let Some(step) = last_step {
         facts.extend(step.derived.iter().map(|fact| located(program, step.node, fact)));
@@ -334,7 +328,7 @@ fn violated_invariant(
 
 /// Returns the network and the input facts of a program, as a text for `--instance`.
 fn instance_text(program: &Program) -> String {
-    let nodes = program.node_ids().map(|node| program.show_node(node)).join(", ");
+    let nodes = program.node_names().join(", ");
     let mut text = format!("nodes {nodes};");
     for given in &program.facts {
         let relation = program.relation(given.fact.relation);

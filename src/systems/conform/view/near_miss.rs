@@ -73,7 +73,7 @@ impl Comparison<'_> {
             StepError::TimerWaits { timer, shorter } => format!(
                 "{} cannot fire before the shorter timer {}",
                 self.show_fact(timer),
-                self.program.show_fact(shorter.node, &shorter.fact)
+                shorter.show(self.program)
             ),
             StepError::NotOffered { fact } => format!(
                 "no `may` or `must` rule allows {} here: \
@@ -216,8 +216,7 @@ impl Comparison<'_> {
     }
 
     fn list_messages(&self, messages: &BTreeSet<LocatedFact>) -> Text {
-        let show = |message: &LocatedFact| self.program.show_fact(message.node, &message.fact);
-        facts_or_nothing(messages.iter().map(show).collect())
+        facts_or_nothing(messages.iter().map(|message| message.show(self.program)).collect())
     }
 }
 

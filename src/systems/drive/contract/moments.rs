@@ -43,7 +43,7 @@ pub(super) fn check_property(
     let is_ordered = program.order != DeliveryOrder::Any;
     let notices_crash =
         faults.contains(&FaultKind::Crash) && (property.kind.is_eventual() || is_ordered);
-    let negated = origins.cone(rules.iter().flat_map(|rule| nonmonotonic_reads(rule)));
+    let negated = origins.cone(rules.iter().flat_map(|rule| rule.nonmonotonic_reads()));
     let negates_memory =
         rules.iter().any(|rule| remembers(rule) && negated.contains(&rule.head.relation));
     let needs_exact_history = notices_crash
@@ -60,8 +60,8 @@ pub(super) fn check_property(
         }
 
         let head = rule.head.relation;
-        let of_nodes = rule.reads().filter(|&read| !program.relation(read).observer);
-        let reads_snapshot = program.relation(head).observer && rule.kind == RuleKind::Deductive;
+        let of_nodes = rule.reads().filter(|&read| !program.is_observer(read));
+        let reads_snapshot = program.is_observer(head) && rule.kind == RuleKind::Deductive;
         let moments = if reads_snapshot {
             of_nodes.map(|read| origins.cone([read])).collect()
         } else {
@@ -156,8 +156,7 @@ fn is_state(program: &Program, relation: RelationId) -> bool {
         program.rules_deriving(head).filter(move |rule| !is_kept && rule.kind == kind)
     };
     let is_fleeting = |source| {
-        let has_initial_fact =
-            program.facts.iter().any(|it| it.fact.relation == source && it.when != When::Always);
+        let has_initial_fact = program.facts_of(source).any(|it| it.when != When::Always);
         let is_written = has_initial_fact || rules(source, RuleKind::Inductive).next().is_some();
 
         program.is_event(source)
@@ -194,13 +193,13 @@ pub(super) fn check_snapshots(origins: &Origins<'_>, property: &Property) -> Res
             .flat_map(Rule::reads)
     });
     let never_arrives = |&event: &RelationId| {
-        let is_given = origins.of[event] == Origin::Supplied
-            && program.facts.iter().any(|given| given.fact.relation == event);
+        let is_given =
+            origins.of[event] == Origin::Supplied && program.facts_of(event).next().is_some();
         is_given || program.environment.restarted == Some(event)
     };
     let is_mixed_view = |&view: &RelationId| {
         origins.of[view] == Origin::Defined
-            && !program.relation(view).observer
+            && !program.is_observer(view)
             && !program.is_event(view)
             && origins.cone([view]).iter().any(never_arrives)
     };
@@ -222,11 +221,6 @@ fn has_effect(program: &Program, rule: &Rule) -> bool {
     super::is_of_protocol(program, rule)
         && rule.kind != RuleKind::Deductive
         && !rule.is_exact_persistence()
-}
-
-pub(super) fn nonmonotonic_reads(rule: &Rule) -> impl Iterator<Item = RelationId> {
-    let exact = rule.positive.iter().filter(|atom| atom.exact || rule.head.is_aggregated());
-    exact.map(|atom| atom.relation).chain(rule.negative.iter().map(|atom| atom.relation))
 }
 
 impl Origins<'_> {

@@ -48,7 +48,7 @@ impl OrderedColumns {
     }
 
     fn ordered_variables(&self, rule: &Rule) -> BTreeSet<VariableId> {
-        let calls = rule.exprs().flat_map(Expr::subexpressions);
+        let calls = rule.subexpressions();
         let ordering =
             calls.filter(|call| matches!(call, Expr::Apply(function, _) if may_order(function)));
         let mut variables = BTreeSet::from_iter(ordering.flat_map(Expr::variables));

@@ -146,7 +146,7 @@ impl Builder<'_> {
             self.begin(node, Handler::default());
         }
         self.simulation.deliver(&step).ok()?;
-        let restarts = step.faults.contains(&Fault::Restart);
+        let restarts = step.restarts();
         self.handlers[self.latest[node]].steps.push(step);
         if restarts {
             self.begin(node, Handler { is_restart: true, steps: Vec::new() });

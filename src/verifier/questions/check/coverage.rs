@@ -328,7 +328,7 @@ fn can_be_untested(program: &Program, goal: Goal) -> bool {
         // A program that promises something about its rules gets the question of confluence
         // without asking for it.
         let is_about_rules = |property: &Property| match property.promise {
-            Some(Promise::Key(relation)) if program.relation(relation).is_edb() => false,
+            Some(Promise::Key(relation)) if program.is_edb(relation) => false,
             _ => !program.is_implicit_key(property),
         };
         return program.outputs_declared || !program.properties.iter().any(is_about_rules);

@@ -48,8 +48,7 @@ pub(super) fn warning(case: &CheckCase<'_>) -> Option<Diagnostic> {
 }
 
 fn role_members(program: &Program, role: RelationId) -> BTreeSet<NodeId> {
-    let memberships = program.facts.iter().filter(|given| given.fact.relation == role);
-    memberships.filter_map(|given| program.node_of(given.fact.values[0])).collect()
+    program.facts_of(role).filter_map(|given| program.node_of(given.fact.values[0])).collect()
 }
 
 /// Returns a fact of `output` that one of the `nodes` has in the `outcome`, and a node among them
@@ -84,7 +83,7 @@ fn disagreement_warning(
     let output = program.relation(located.fact.relation);
     let name = &output.name;
     let role = &program.relation(role).name;
-    let fact = program.show_fact(located.node, &located.fact);
+    let fact = located.show(program);
 
     let message = format!(
         "all runs have the same outcome, but in it the replicas have different facts of \

@@ -66,10 +66,9 @@ pub fn document<'a>(case: &CheckCase<'a>, statistics: &Statistics) -> Document<'
 
     let mut highlighted = Vec::new();
     if is_about_outcome {
-        highlighted.extend(analysis.points_of_order.iter().map(|point| point.span));
+        highlighted.extend(analysis.spans_of_points());
     }
-    let listing = Block::Program(sources, highlighted);
-    parts.push(DocumentPart::new("program", vec![listing]).with_visibility(PartVisibility::OnPage));
+    parts.push(DocumentPart::program(sources, highlighted));
     parts.extend(next::parts(case));
 
     Document {
@@ -101,10 +100,8 @@ fn property_noun(properties: &[&Property]) -> &'static str {
 
 /// Lists properties as in "`never two` and `finally done`".
 fn property_names(program: &Program, properties: &[&Property]) -> String {
-    let names: Vec<String> = properties
-        .iter()
-        .map(|property| format!("`{}`", program.show_property(property)))
-        .collect();
+    let names: Vec<String> =
+        properties.iter().map(|property| program.quote_property(property)).collect();
     conjoined(&names, MAX_NAMES)
 }
 

@@ -165,7 +165,7 @@ fn check_observers(
     options: ExhaustiveOptions,
     watch: &mut dyn FnMut(SearchProgress),
 ) -> Result<Option<Bound>, Box<RuntimeFailure>> {
-    if !program.observers.iter().any(|rule| rule.can_err) {
+    if !program.can_observers_err() {
         return Ok(None);
     }
     let analysis = classifier::analyze(program);

@@ -129,6 +129,6 @@ fn comparable_arity(program: &Program, name: &str) -> Option<usize> {
 /// Returns whether a relation is a timer, or stands for the steps of a `may` or `must` rule.
 fn is_trigger(program: &Program, name: &str) -> bool {
     let Some(id) = program.relation_named(name) else { return false };
-    let is_input = program.environment.inputs.iter().any(|rule| rule.relation == id);
+    let is_input = program.takes_input(id);
     program.is_event(id) && (is_input || program.is_timer(id))
 }

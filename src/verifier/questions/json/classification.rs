@@ -1,7 +1,7 @@
 //! The JSON object of `classify`, and the parts of it that other objects share.
 
 use crate::json::polarity::{PolarityObject, polarity};
-use crate::json::{SpanObject, TheoremObject, nodes, outputs};
+use crate::json::{SpanObject, TheoremObject, outputs};
 use crate::keywords::{ClassName, ClassReason, EdbKind, LiteralSign, MeetingCause};
 use classifier::channels::FeedingRules;
 use classifier::outputs::confluent_outputs;
@@ -176,9 +176,9 @@ impl ClassificationObject {
             program: files,
             class,
             verdict: class,
-            nodes: nodes(program),
+            nodes: program.node_names(),
             outputs: outputs(program),
-            confluent_outputs: names(program, &confluent_outputs(program, analysis)),
+            confluent_outputs: program.relation_names(&confluent_outputs(program, analysis)),
             reasons: reasons(program, sources, analysis),
             theorem: analysis.theorem.map(TheoremObject::new),
             edb: edb(program),
@@ -212,11 +212,7 @@ pub(super) fn edb(program: &Program) -> Vec<EdbObject> {
 }
 
 fn stratum_names(program: &Program, strata: &[Vec<RelationId>]) -> Vec<Vec<String>> {
-    strata.iter().map(|stratum| names(program, stratum)).collect()
-}
-
-fn names(program: &Program, relations: &[RelationId]) -> Vec<String> {
-    relations.iter().map(|&id| program.relation(id).name.clone()).collect()
+    strata.iter().map(|stratum| program.relation_names(stratum)).collect()
 }
 
 /// Returns the reasons why a program is not in a smaller class.

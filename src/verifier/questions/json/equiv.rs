@@ -2,7 +2,7 @@
 
 use crate::equiv::EquivCase;
 use crate::equiv::question::{DistinguishingRun, OutcomeComparison};
-use crate::json::{instance_assumptions, nodes, outputs};
+use crate::json::{instance_assumptions, outputs};
 use crate::keywords::{EquivSide, EquivVerdict};
 use render::words::show_facts;
 use schemars::JsonSchema;
@@ -70,8 +70,8 @@ impl DifferenceObject {
             inputs: difference.inputs.clone(),
             model: show_facts(program, &difference.model),
             schedule: difference.schedule.show(program),
-            stem: stem.iter().map(|record| StepObject::new(program, record)).collect(),
-            cycle: cycle.iter().map(|record| StepObject::new(program, record)).collect(),
+            stem: StepObject::list(program, stem),
+            cycle: StepObject::list(program, cycle),
         }
     }
 }
@@ -102,7 +102,7 @@ impl EquivObject {
             verdict: case.verdict(),
             scope,
             basis,
-            nodes: nodes(&case.sides[0].program),
+            nodes: case.sides[0].program.node_names(),
             outputs: outputs(&case.sides[0].program),
             assumptions: case
                 .sides

@@ -58,7 +58,7 @@ pub fn polarity(
 
     let is_written =
         |&id: &RelationId| !program.is_helper(id) && program.size_constant(id).is_none();
-    let ids = RelationId::range(program.relations.len()).filter(is_written);
+    let ids = program.relation_ids().filter(is_written);
     ids.filter_map(|id| PolarityObject::new(program, sources, analysis, id)).collect()
 }
 

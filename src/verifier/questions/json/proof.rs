@@ -1,8 +1,8 @@
 //! The JSON object of `prove`.
 
 use crate::json::{
-    CoverageObject, EdbObject, PolarityObject, TheoremObject, classification, invariants, nodes,
-    outputs, polarity, witness,
+    CoverageObject, EdbObject, PolarityObject, TheoremObject, classification, invariants, outputs,
+    polarity, witness,
 };
 use crate::keywords::ClassName;
 use crate::prove::proof::{ProveCase, covered_faults};
@@ -210,7 +210,7 @@ impl ProofObject {
                 case.answer.scope
             },
             basis: proof.basis().to_string(),
-            nodes: nodes(case.program),
+            nodes: case.program.node_names(),
             valuation: proof.valuation.map(str::to_string),
             outputs: outputs(program),
             contested,

@@ -1,6 +1,6 @@
 //! The JSON object of `faults` for a program without `pre` and `post`.
 
-use super::{CoverageObject, nodes};
+use super::CoverageObject;
 use crate::keywords::{Survival, ToleranceVerdict};
 use crate::series::Counterexample;
 use crate::series::view::RefutationObject;
@@ -70,7 +70,7 @@ impl ToleranceObject {
             program: case.files.to_vec(),
             verdict: table.verdict(),
             basis: table.bound().map_or("explored".to_string(), |bound| format!("bound:{bound}")),
-            nodes: nodes(program),
+            nodes: program.node_names(),
             faulty: faulty.map(|node| program.show_node(node)).collect(),
             assumptions: scope::sentences(program, &table.model.sources, &table.restrictions),
             cells,

@@ -214,8 +214,7 @@ pub fn document<'a>(proof: &ProveCase<'a>, statistics: &Statistics) -> Document<
     }
 
     parts.extend(view::jobs(program, &result.own_answer.jobs));
-    let listing = Block::Program(sources, Vec::new());
-    parts.push(DocumentPart::new("program", vec![listing]).with_visibility(PartVisibility::OnPage));
+    parts.push(DocumentPart::program(sources, Vec::new()));
     parts.push(view::replays(view::replay_steps(&case.changes(), &schedules)));
     let mut steps = next::steps(proof);
     steps.extend(view::advice_on_saving(&case));

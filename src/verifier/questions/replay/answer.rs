@@ -1,7 +1,7 @@
 //! The answer of `replay`, in each of its forms.
 
 use crate::json::Statistics;
-use crate::json::{ReplayObject, ReplayedRun, nodes, outputs};
+use crate::json::{ReplayObject, ReplayedRun, outputs};
 use crate::keywords::ReplayVerdict;
 use crate::replay::ReplayedSchedule;
 use crate::report::{Answer, Exit};
@@ -182,7 +182,7 @@ impl Answer for ReplayAnswer {
                 Some(bound) => format!("bound:{bound}"),
                 None => "explored".to_string(),
             },
-            nodes: nodes(program),
+            nodes: program.node_names(),
             outputs: outputs(program),
             network: program.order.into(),
             runs: self.runs.iter().map(|run| run_object(program, run)).collect(),
@@ -223,7 +223,7 @@ fn has_fact(run: &ReplayedSchedule) -> bool {
 }
 
 fn run_object(program: &Program, run: &ReplayedSchedule) -> ReplayedRun {
-    let mut stem = Vec::from_iter(run.records.iter().map(|step| StepObject::new(program, step)));
+    let mut stem = StepObject::list(program, &run.records);
     let cycle = stem.split_off(run.schedule.stem.len());
     ReplayedRun {
         claim: run.claim.clone(),

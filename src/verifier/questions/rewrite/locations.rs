@@ -52,7 +52,7 @@ pub(super) fn locate_heads(program: &Program, items: &mut [Item]) {
         let Some(id) = program.relation_named(&rule.head.name.text) else { continue };
         let is_plain =
             rule.shorthand.is_none() && !matches!(rule.head.time, Some((Time::Async, _)));
-        let may_become_global = !program.relation(id).observer && !is_persisted[id];
+        let may_become_global = !program.is_observer(id) && !is_persisted[id];
         if is_plain && may_become_global {
             locate_head(rule, fresh);
         }
@@ -86,7 +86,7 @@ pub fn relocated_relation<'p>(program: &'p Program, rewritten: &Program) -> Opti
     let has_moved = |relation: &&Relation| {
         rewritten
             .relation_named(&relation.name)
-            .is_some_and(|id| rewritten.relation(id).observer != relation.observer)
+            .is_some_and(|id| rewritten.is_observer(id) != relation.observer)
     };
     program.relations.iter().find(has_moved).map(|relation| relation.name.as_str())
 }

@@ -77,7 +77,7 @@ impl Counterexample {
         RefutationObject {
             goal: view::goal_name(program, self.goal),
             schedules: self.schedules(),
-            fact: fact.map(|fact| program.show_fact(fact.node, &fact.fact)),
+            fact: fact.map(|fact| fact.show(program)),
             decision: DecisionObject::new(&self.trace()),
             valuation: self.valuation().map(str::to_string),
         }

@@ -63,7 +63,7 @@ pub fn headline(table: &FaultTable) -> Headline {
 /// Names the nodes that can fail, unless all can.
 fn at_faulty(program: &Program) -> String {
     let Some(nodes) = &program.faults.nodes else { return String::new() };
-    format!(" (faulty: {})", nodes.iter().map(|&node| program.show_node(node)).join(", "))
+    format!(" (faulty: {})", program.show_nodes(nodes).join(", "))
 }
 
 fn describe_failures(table: &FaultTable) -> String {
@@ -117,8 +117,7 @@ pub fn document<'a>(case: &ToleranceCase<'a>, statistics: &Statistics) -> Docume
         parts.push(DocumentPart::new("runs", evidence).with_visibility(shown));
     }
 
-    let listing = Block::Program(&table.model.sources, Vec::new());
-    parts.push(DocumentPart::new("program", vec![listing]).with_visibility(PartVisibility::OnPage));
+    parts.push(DocumentPart::program(&table.model.sources, Vec::new()));
     parts.push(view::next(Vec::new(), &next_steps(case)));
     Document {
         headline: headline(table),
@@ -162,9 +161,7 @@ fn scope(table: &FaultTable) -> Vec<LabeledRow> {
     let program = &table.model.program;
     let nodes = match &program.faults.nodes {
         None => "any node".to_string(),
-        Some(nodes) => {
-            listed(&Vec::from_iter(nodes.iter().map(|&node| program.show_node(node))), MAX_NAMES)
-        }
+        Some(nodes) => listed(&program.show_nodes(nodes), MAX_NAMES),
     };
     let faults = format!("at {nodes}; different kinds were not combined");
 

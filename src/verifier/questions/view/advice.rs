@@ -122,7 +122,7 @@ fn fewer_variants(program: &Program, profile: &StateProfile) -> Option<String> {
     let &(relation, _) = profile.relations.first()?;
     let name = program.source_name(relation);
     let is_kept = program.rules_deriving(relation).any(Rule::is_exact_persistence);
-    Some(if is_kept && program.relation(relation).lattice.is_none() {
+    Some(if is_kept && !program.merges(relation) {
         format!("drop the facts of `{name}` that are no longer needed, instead of keeping them all")
     } else {
         format!("allow fewer values in `{name}`")

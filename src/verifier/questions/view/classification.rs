@@ -42,9 +42,8 @@ pub fn document(model: &AnalyzedProgram, is_verbose: bool) -> Document<'_> {
         parts.push(DocumentPart::new("class", vec![Block::Text(hint.into())]));
     }
 
-    let points = analysis.points_of_order.iter().map(|point| point.span).collect();
-    let listing = DocumentPart::new("program", vec![Block::Program(sources, points)]);
-    parts.push(listing.with_visibility(PartVisibility::OnPage));
+    let points = analysis.spans_of_points();
+    parts.push(DocumentPart::program(sources, points));
     Document { headline: headline(program, analysis), parts, ..Document::default() }
 }
 
@@ -87,7 +86,7 @@ fn output_rows(program: &Program, analysis: &Analysis) -> Vec<LabeledRow> {
         let is_state = !program.is_event(output) && !analysis.polarity.flags(output).is_constant();
         if program.outputs_declared || is_state {
             let names = if guaranteed.contains(&output) { &mut confluent } else { &mut open };
-            names.push(format!("`{}`", program.relation(output).name));
+            names.push(program.quote_relation(output));
         }
     }
 
@@ -242,7 +241,7 @@ fn describe_race(program: &Program, race: &Exclusion) -> String {
         (Some(HelperKind::Forall | HelperKind::Comprehension(_) | HelperKind::Once), _) => name,
         (_, Construct::Table) => format!("the table {name}"),
         (_, Construct::Negation) => format!("the negation of {name}"),
-        _ if program.relation(relation).lattice.is_some() => format!("the value of {name}"),
+        _ if program.merges(relation) => format!("the value of {name}"),
         _ => format!("the aggregate over {name}"),
     }
 }

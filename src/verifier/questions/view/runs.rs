@@ -5,7 +5,7 @@ use crate::check::view::named_violations;
 use classifier::Analysis;
 use dedalus::program::{Program, PropertyKind};
 use dedalus::source::SourceMap;
-use render::document::{Block, Document, DocumentPart, Headline, LabeledRow, PartVisibility};
+use render::document::{Block, Document, DocumentPart, Headline, LabeledRow};
 use render::next_step::NextStep;
 use semantics::LassoRun;
 use semantics::violation::Violation;
@@ -55,7 +55,7 @@ pub fn divergence<'a>(
     sources: &'a SourceMap,
     witness: &'a ReplayedDivergence,
 ) -> TraceSubject<'a> {
-    let fact = program.show_fact(witness.fact.node, &witness.fact.fact);
+    let fact = witness.fact.show(program);
     let titled = |run: &'a LassoRun, title: String| RecordedRun {
         title,
         fact: Some(&witness.fact),
@@ -108,11 +108,10 @@ pub struct RequestedRuns<'a> {
 /// Returns the answer of `run` and `replay`.
 pub fn document<'a>(requested: &RequestedRuns<'a>) -> Document<'a> {
     let RequestedRuns { sources, analysis, .. } = *requested;
-    let points = analysis.points_of_order.iter().map(|point| point.span).collect();
+    let points = analysis.spans_of_points();
     let details = [
         super::rows("answer", requested.rows.clone()),
-        DocumentPart::new("program", vec![Block::Program(sources, points)])
-            .with_visibility(PartVisibility::OnPage),
+        DocumentPart::program(sources, points),
         super::replays(requested.commands.clone()),
     ];
     let parts = requested.runs.iter().cloned().map(part).chain(details).collect();

@@ -7,7 +7,7 @@
 use super::{relation_names, unvaried};
 use crate::view::labeled;
 use classifier::faultless::is_faultless_in_all_instances;
-use dedalus::program::{Premise, Program, RelationId};
+use dedalus::program::{Premise, Program, RelationId, Value};
 use dedalus::source::{SourceMap, Span};
 use itertools::Itertools;
 use prover::ProofAssumption;
@@ -60,7 +60,8 @@ pub(crate) fn except_lemmas(count: usize, status: &str) -> String {
 
 /// Iterates over the author's relations whose facts a proof varies.
 pub(crate) fn free_inputs(program: &Program) -> impl Iterator<Item = RelationId> {
-    RelationId::range(program.relations.len())
+    program
+        .relation_ids()
         .filter(|&id| program.is_free_input(id) && program.relation(id).name != LOCATION_MARKER)
 }
 
@@ -99,7 +100,7 @@ pub fn highlights(program: &Program, restrictions: &BTreeSet<Restriction>) -> Ve
         phrases.push(format!("at most {}", conjoined(&limits, usize::MAX)));
     }
     if restrictions.contains(&Restriction::FixedInputs) {
-        let name = |&id: &RelationId| format!("`{}`", program.relation(id).name);
+        let name = |&id: &RelationId| program.quote_relation(id);
         let names: Vec<String> = program.premises.fixed.iter().map(name).collect();
         phrases.push(format!("{} as given", conjoined(&names, usize::MAX)));
     }
@@ -114,7 +115,7 @@ fn about_sizes(program: &Program, restrictions: &BTreeSet<Restriction>) -> Vec<S
     let mut phrases = Vec::new();
     for restriction in restrictions {
         if let Restriction::RoleSize { index, is_shared: true } = *restriction {
-            let name = |&id: &RelationId| format!("`{}`", program.relation(id).name);
+            let name = |&id: &RelationId| program.quote_relation(id);
             let names: Vec<String> = program.premises.sizes[index].roles.iter().map(name).collect();
             phrases.push(format!("equally many {}", conjoined(&names, usize::MAX)));
         }
@@ -142,9 +143,7 @@ pub(crate) fn highlights_of_range(
     program: &Program,
     restrictions: &BTreeSet<Restriction>,
 ) -> Vec<String> {
-    let name = |index: usize| {
-        format!("`{}`", program.relation(program.environment.inputs[index].relation).name)
-    };
+    let name = |index: usize| program.quote_relation(program.environment.inputs[index].relation);
     let names: Vec<String> = limited_inputs(restrictions).map(name).sorted().dedup().collect();
 
     let mut phrases = Vec::new();
@@ -242,8 +241,7 @@ fn describe(program: &Program, sources: &SourceMap, restriction: &Restriction) -
             format!("{}, as inferred from the program", are_integers(names, ""))
         }
         Restriction::IntegerInputs(relations) => {
-            let names: Vec<&str> =
-                relations.iter().map(|&id| program.relation(id).name.as_str()).collect();
+            let names = program.relation_names(relations);
             format!(
                 "the values of {} are integers wherever rules compute with them",
                 conjoined(&names, usize::MAX)
@@ -297,6 +295,10 @@ fn describe_assumption(
     assumption: &ProofAssumption,
 ) -> String {
     let name = |id: RelationId| program.relation(id).name.clone();
+    let roles_and_nodes = |roles: &[RelationId], nodes: &[Value]| {
+        let nodes = nodes.iter().map(|&node| program.show_value(node));
+        roles.iter().copied().map(name).chain(nodes).join(", ")
+    };
     match assumption {
         ProofAssumption::Declared(index) => match program.premises.assumptions[*index] {
             (Premise::Never(_), span) => on_one_line(sources, span)
@@ -326,14 +328,10 @@ fn describe_assumption(
             format!("no node is named {}", program.show_value(*value))
         }
         ProofAssumption::Serial(roles, nodes) => {
-            let roles = roles.iter().copied().map(name);
-            let nodes = nodes.iter().map(|&node| program.show_value(node));
-            format!("serial {}", roles.chain(nodes).join(", ")).trim_end().to_string()
+            format!("serial {}", roles_and_nodes(roles, nodes)).trim_end().to_string()
         }
         ProofAssumption::Faulty(roles, nodes) => {
-            let roles = roles.iter().copied().map(name);
-            let nodes = nodes.iter().map(|&node| program.show_value(node));
-            format!("faults occur only at {}", roles.chain(nodes).join(", "))
+            format!("faults occur only at {}", roles_and_nodes(roles, nodes))
         }
         ProofAssumption::Causal => {
             let names = relation_names(program, &program.delivery.causal);

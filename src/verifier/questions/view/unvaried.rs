@@ -12,7 +12,7 @@ use std::collections::BTreeSet;
 
 /// Returns the phrases for the headline of an answer about all instances.
 pub(super) fn phrases(program: &Program) -> Vec<String> {
-    let name = |id: RelationId| format!("`{}`", program.relation(id).name);
+    let name = |id: RelationId| program.quote_relation(id);
     let mut phrases = Vec::new();
     let assumed = Vec::from_iter(assumed_in_vain(program).map(name));
     if !assumed.is_empty() {
@@ -33,7 +33,7 @@ fn assumed_in_vain(program: &Program) -> impl Iterator<Item = RelationId> {
             && !program.reads_size(*span)
     });
     let read = premises.flat_map(|(premise, _)| premise.reads());
-    read.filter(|&id| !program.relation(id).is_edb() && !program.is_helper(id)).unique()
+    read.filter(|&id| !program.is_edb(id) && !program.is_helper(id)).unique()
 }
 
 /// Returns whether an assumption compares different nodes by facts that further nodes can have, and
@@ -101,7 +101,7 @@ fn lacking_fact(program: &Program) -> Option<(&InitialFact, Option<RelationId>)>
         // A fact that only some have, such as a token, sets them apart on purpose, unless the
         // others could do nothing at all.
         let is_common = whole_role.is_some() || (roles.is_empty() && holders.len() > 1);
-        let is_privilege = !is_common && (can_act || program.relation(relation).is_edb());
+        let is_privilege = !is_common && (can_act || program.is_edb(relation));
         if is_unique || is_privilege {
             continue;
         }
@@ -136,7 +136,8 @@ fn named_holders(program: &Program, relation: RelationId) -> Option<BTreeSet<Val
 /// Returns the rules with which a node that the program does not name may send, write or take an
 /// input, if it never has facts of some relations. Conditions and negations are ignored.
 fn actions_without(program: &Program, lacking: &[RelationId]) -> BTreeSet<Span> {
-    let mut is_possible: Vec<bool> = RelationId::range(program.relations.len())
+    let mut is_possible: Vec<bool> = program
+        .relation_ids()
         .map(|id| program.is_free_input(id) || program.is_built_in(id))
         .collect();
     for given in &program.premises.facts {

@@ -15,7 +15,7 @@ use semantics::snapshot::{VisibleNodes, contradicts};
 /// search unnecessary, because it violates a property, or hits a limit or a runtime error.
 pub(crate) fn check(task: &Task<'_>) -> Option<Evidence> {
     let program = task.program;
-    let reads_snapshots = program.properties.iter().any(|property| program.is_global(property));
+    let reads_snapshots = program.has_global_properties();
     if !task.is_for_verdict() || !reads_snapshots {
         return None;
     }

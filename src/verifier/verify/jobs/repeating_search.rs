@@ -86,8 +86,7 @@ impl<'d> Job<'d> for RepeatingSearch<'d> {
 
 fn start<'d>(task: &Task<'d>, programs: &'d ProgramArena) -> Race<'d> {
     let program = task.program;
-    let mut sending = program.rules.iter().filter(|rule| rule.kind == RuleKind::Async);
-    if !task.is_about_safety() || !sending.any(|rule| program.is_message(rule.head.relation)) {
+    if !task.is_about_safety() || program.message_relations().is_empty() {
         return Race::Lost;
     }
 
@@ -107,7 +106,7 @@ fn start<'d>(task: &Task<'d>, programs: &'d ProgramArena) -> Race<'d> {
 /// Returns whether each kind of message is gossip: it is resent in every step or on a periodic
 /// timer, and its contents depend on earlier messages of its kind.
 fn only_gossips(program: &Program) -> bool {
-    let sending = || program.rules.iter().filter(|rule| rule.kind == RuleKind::Async);
+    let sending = || program.rules_of_kind(RuleKind::Async);
     let events = |rule: &Rule| Vec::from_iter(rule.reads().filter(|&id| program.is_event(id)));
     let is_periodic = |timer: RelationId| {
         let mut setting = sending().filter(|rule| rule.head.relation == timer);

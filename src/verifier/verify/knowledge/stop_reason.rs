@@ -62,7 +62,7 @@ impl StopReason {
 
         let unrolled = run.stem.iter().chain(run.cycle.iter().cycle());
         let stem = unrolled.take(step.index + 1).cloned().collect();
-        let schedule = Schedule { stem, cycle: Vec::new() };
+        let schedule = Schedule::without_loop(stem);
         Some(StopReason::RuntimeError { error: error.into(), schedule })
     }
 

@@ -179,7 +179,7 @@ impl OpenProgram {
 
             let name = self.model.relation_name(atom.relation);
             let relation = self.program.relation_named(name);
-            let is_input = relation.is_some_and(|id| self.program.relation(id).is_edb());
+            let is_input = relation.is_some_and(|id| self.program.is_edb(id));
             if !is_input {
                 return Some(name);
             }

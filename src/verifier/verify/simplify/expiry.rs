@@ -33,11 +33,10 @@
 
 use classifier::faultless::are_faultless;
 use dedalus::plant_bug;
-use dedalus::program::RuleOrigin;
 use dedalus::program::rule::BinaryOperator;
 use dedalus::program::{
-    Atom, Destination, Expr, Feature, Head, HeadTerm, NegatedAtom, NegatedTerm, Program, Relation,
-    RelationId, Rule, RuleKind, Term, Value, VariableId,
+    Atom, Expr, Feature, HeadTerm, NegatedAtom, NegatedTerm, Program, Relation, RelationId, Rule,
+    RuleKind, Term, Value, VariableId,
 };
 use dedalus::source::Span;
 use explorer::reduction::{ReductionBug, Reductions};
@@ -142,9 +141,7 @@ impl<'p> Expiry<'p> {
                 continue;
             }
 
-            let is_key =
-                |term: &_| matches!(term, HeadTerm::Expr(Expr::Variable(id)) if *id == key);
-            let column = rule.head.terms.iter().position(is_key)?;
+            let column = rule.head.column_of(key)?;
             let key_column = *self.keyed.entry(rule.head.relation).or_insert(column);
             let is_view = rule.kind == RuleKind::Deductive;
             plant_bug!(self.mutation, ReductionBug::ExpirySent, is_view = true);
@@ -182,10 +179,10 @@ impl<'p> Expiry<'p> {
     /// Any atom with the key would be sound if it is not keyed. But only stored facts that get
     /// replaced are likely to leave a key behind for good.
     fn is_guard(&self, atom: &Atom, key: VariableId) -> bool {
-        let rules = || self.program.rules.iter().filter(|rule| rule.head.relation == atom.relation);
+        let rules = || self.program.operational_rules_for(atom.relation);
         atom.terms.contains(&Term::Variable(key))
             && !self.keyed.contains_key(&atom.relation)
-            && self.program.relation(atom.relation).lattice.is_none()
+            && !self.program.merges(atom.relation)
             && rules().any(|rule| rule.kind == RuleKind::Inductive)
             && !rules().any(Rule::is_exact_persistence)
     }
@@ -266,8 +263,7 @@ fn negated(relation: RelationId, key: VariableId, span: Span) -> NegatedAtom {
 }
 
 fn atom(relation: RelationId, variables: &[VariableId], span: Span) -> Atom {
-    let terms = variables.iter().copied().map(Term::Variable).collect();
-    Atom { relation, terms, time: None, exact: false, span }
+    Atom::new(relation, variables.iter().copied().map(Term::Variable), span)
 }
 
 /// Returns the rule `head :- body`. The head must have only variables.
@@ -278,16 +274,9 @@ fn join(kind: RuleKind, head: &Atom, body: &[&Atom], variable_count: usize) -> R
         _ => unreachable!("internal error: a generated head without a variable"),
     });
     Rule {
-        origin: RuleOrigin::default(),
         kind,
-        head: Head { relation, destination: Destination::Here, terms: terms.collect(), span },
-        location: None,
         positive: body.iter().copied().cloned().collect(),
-        conditions: Vec::new(),
-        negative: Vec::new(),
         variables: (0..variable_count).map(|index| format!("X{index}")).collect(),
-        sizes: Vec::new(),
-        can_err: false,
-        span,
+        ..Rule::without_body(relation, terms.collect(), span)
     }
 }

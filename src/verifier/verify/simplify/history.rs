@@ -37,7 +37,7 @@ pub(crate) fn without_unread_history(program: &Program) -> Option<Program> {
         return None;
     }
 
-    let slice = slice_for(program, program.properties.iter().map(|property| property.relation));
+    let slice = slice_for(program, program.property_relations());
     if slice.history_rules().count() == program.history_rules().count() {
         return None;
     }

@@ -55,9 +55,7 @@ pub(crate) fn split_helps(program: &Program) -> bool {
 /// Returns whether an observer rule may fail although the first search is complete: `finally` does
 /// not see crashed nodes, so it evaluates the rule on snapshots that the first search never had.
 pub(crate) fn may_fail_after_crash(program: &Program) -> bool {
-    program.observers.iter().any(|rule| rule.can_err)
-        && program.has(Feature::Finally)
-        && program.faults.crashes > 0
+    program.can_observers_err() && program.has(Feature::Finally) && program.faults.crashes > 0
 }
 
 /// Returns the goals of the first search: the `never` and `reachable` properties among `goals`.
@@ -97,8 +95,7 @@ pub(crate) fn liveness_program(mut program: Program, observers_can_fail: bool) -
     }
 
     // Dropping history rules can cause false alarms, so we leave that to [`super::history`].
-    let properties = program.properties.iter().map(|property| property.relation);
     let history = program.environment.history.iter().copied();
-    program.observers = slice_for(&program, properties.chain(history)).observers;
+    program.observers = slice_for(&program, program.property_relations().chain(history)).observers;
     program
 }

@@ -139,8 +139,8 @@ pub(crate) fn split(
     }
 
     // Rules that no goal depends on may mix keys. Like the parts, the slice only adds runs.
-    let properties = program.properties.iter().map(|property| property.relation);
-    let slice = slice_for(program, properties.chain(program.outputs.iter().copied()));
+    let slice =
+        slice_for(program, program.property_relations().chain(program.outputs.iter().copied()));
     let conditions = KeyConditions::new(&slice, choices, reductions.mutation);
     let mut partitions = inference::promising_partitions(&conditions);
     partitions.retain(|partition| conditions.are_met(partition));

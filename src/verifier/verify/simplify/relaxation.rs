@@ -31,7 +31,7 @@
 //! not deliver the other messages.
 
 use super::slice::slice_for;
-use dedalus::program::{DeliveryOrder, Feature, Program, RuleKind};
+use dedalus::program::{DeliveryOrder, Feature, Program};
 use explorer::liveness::monotonicity::treatments;
 use explorer::reduction::Reductions;
 use semantics::mechanism::Mechanism;
@@ -107,13 +107,13 @@ pub(crate) fn candidates_for_safety(program: &Program) -> Vec<Program> {
 /// Returns the slice of the program that its goals depend on. Returns `None` if that drops no rule
 /// that keeps or sends facts, since only such rules add states.
 fn slice_with_less_state(program: &Program) -> Option<Program> {
-    let properties = program.properties.iter().map(|property| property.relation);
+    let properties = program.property_relations();
     let slice = slice_for(program, program.outputs.iter().copied().chain(properties));
     if count_stateful_rules(&slice) < count_stateful_rules(program) { Some(slice) } else { None }
 }
 
 fn count_stateful_rules(program: &Program) -> usize {
-    program.rules.iter().filter(|rule| rule.kind != RuleKind::Deductive).count()
+    program.temporal_rules().count()
 }
 
 /// Returns the relaxed programs in the order in which to try them: without causal order and

@@ -11,7 +11,7 @@ fn model(text: &str) -> Vec<String> {
     let facts = ultimate_model(&checked.program, &Budget::default())
         .expect("in Dedalus+")
         .expect("no fault");
-    facts.iter().map(|f| checked.program.show_fact(f.node, &f.fact)).collect()
+    facts.iter().map(|f| f.show(&checked.program)).collect()
 }
 
 fn fault(text: &str, budget: &Budget) -> EvalError {

@@ -10,7 +10,7 @@ fn model(text: &str) -> Vec<String> {
     let facts = stratified_model(&checked.program, &Budget::default())
         .expect("in DedalusS")
         .expect("no fault");
-    facts.iter().map(|f| checked.program.show_fact(f.node, &f.fact)).collect()
+    facts.iter().map(|f| f.show(&checked.program)).collect()
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! Enumerates which of the `maybe` facts are present.
 
 use crate::read::open::OpenProgram;
-use dedalus::program::{Feature, Program, RelationId, RuleKind};
+use dedalus::program::{Feature, Program, RelationId};
 
 use itertools::Itertools;
 use std::collections::BTreeSet;
@@ -89,25 +89,24 @@ fn ignores_unread_relations(feature: Feature) -> bool {
 
 /// Returns the relations that a verdict reads, or that can cause a runtime error.
 fn decisive_relations(program: &Program) -> Vec<RelationId> {
-    let all = RelationId::range(program.relations.len());
+    let all = program.relation_ids();
     if !program.is_supported_by(ignores_unread_relations) {
         return all.collect();
     }
 
     let mut relations = [&program.outputs[..], &program.choices].concat();
-    relations.extend(program.properties.iter().map(|property| property.relation));
+    relations.extend(program.property_relations());
     // Even an input that no rule reads decides which runs confluence compares.
     relations.extend(program.may_rules().map(|input| input.offer));
     // A step that receives a message or a timer takes no input. So even an unread one rules out the
     // runs in which a node takes an input in every step.
     if program.may_rules().any(|input| input.limit.is_none()) {
-        let sending = program.rules.iter().filter(|rule| rule.kind == RuleKind::Async);
-        relations.extend(sending.map(|rule| rule.head.relation));
+        relations.extend(program.async_heads());
     }
 
     let fallible = program.rules_and_observers().filter(|rule| rule.can_err);
     relations.extend(fallible.map(|rule| rule.head.relation));
     // A declared join can fail without any rule.
-    relations.extend(all.filter(|&id| program.relation(id).lattice.is_some()));
+    relations.extend(all.filter(|&id| program.merges(id)));
     relations
 }

@@ -263,7 +263,7 @@ impl<'a> Reader<'a> {
         kind: PropertyKind,
         name: &str,
     ) -> Option<Property> {
-        let mut declared = self.program.properties.iter().map(|property| property.relation);
+        let mut declared = self.program.property_relations();
         let promise = declared.find(|&id| self.program.promise_name(id).as_deref() == Some(name));
         let Some(relation) = promise.or_else(|| self.program.relation_named(name)) else {
             let message = format!("the program has no relation `{name}`");

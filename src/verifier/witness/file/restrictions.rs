@@ -30,8 +30,7 @@ impl FaultLimitsObject {
         }
         let FaultLimits { omissions, crashes, restarts, duplications, ref nodes, .. } =
             program.faults;
-        let faulty =
-            nodes.as_ref().map(|nodes| nodes.iter().map(|&node| program.show_node(node)).collect());
+        let faulty = nodes.as_ref().map(|nodes| program.show_nodes(nodes));
         Some(FaultLimitsObject { omissions, crashes, restarts, duplications, faulty })
     }
 }
@@ -63,8 +62,7 @@ impl WitnessRestrictions {
     /// `serial`.
     pub fn ignored_declarations(&self, program: &Program) -> Vec<&'static str> {
         let mut ignored = Vec::new();
-        let mut serial_nodes = program.node_ids().filter(|&node| program.is_serial(node));
-        if serial_nodes.any(|node| !self.serial.contains(&program.show_node(node))) {
+        if program.serial_nodes().any(|node| !self.serial.contains(&program.show_node(node))) {
             ignored.push("serial");
         }
         if let Some(declared) = program.delivery.drift

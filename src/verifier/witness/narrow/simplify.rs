@@ -112,7 +112,7 @@ impl Narrower<'_> {
             if self.allowance.lasts() { best.fork.prefix.len() } else { 0 }
         });
 
-        let mut prefix = Schedule { stem: best.fork.prefix.clone(), cycle: Vec::new() };
+        let mut prefix = Schedule::without_loop(best.fork.prefix.clone());
         split_batches(&mut prefix, &self.allowance, &mut |split| {
             let fork = Fork { prefix: split.stem.clone(), ..best.fork.clone() };
             let Some(plainer) = self.try_fork(fork) else { return false };

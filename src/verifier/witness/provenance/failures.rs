@@ -7,7 +7,7 @@
 use super::FactPattern;
 use super::rules::{firings, forbidden_pattern, head_fact, join_positive_atoms};
 use dedalus::program::binding::apply_condition;
-use dedalus::program::{Condition, Expr, Fact, HeadTerm, Rule, Value, VariableId};
+use dedalus::program::{Expr, Fact, HeadTerm, Rule, Value};
 use dedalus::source::Span;
 use semantics::eval::naive::{Binding, group_key, of_relation};
 use std::collections::BTreeSet;
@@ -64,21 +64,13 @@ fn unify_head(rule: &Rule, wanted: &FactPattern) -> Option<Binding> {
 fn unify(rule: &Rule, expr: &Expr, value: Value, binding: &mut Binding) -> bool {
     match expr {
         Expr::Constant(constant) => *constant == value,
-        Expr::Variable(variable) if !is_assigned(rule, *variable) => {
+        Expr::Variable(variable) if !rule.assigns(*variable) => {
             let bound_value = binding[*variable].get_or_insert(value);
             *bound_value == value
         }
         // A computed value is compared later, once the body has been evaluated.
         _ => true,
     }
-}
-
-/// Returns whether a condition such as `Y = X + 1` gives the variable its value.
-fn is_assigned(rule: &Rule, target: VariableId) -> bool {
-    rule.conditions.iter().any(|condition| match condition {
-        Condition::Bind { variable, .. } => *variable == target,
-        _ => false,
-    })
 }
 
 /// Returns the reason why a binding of the positive atoms does not derive the wanted fact.

@@ -184,12 +184,7 @@ pub(super) fn join_positive_atoms(
 
 /// Returns the pattern of facts that a positive atom accepts under a partial binding.
 pub(crate) fn required_pattern(atom: &Atom, binding: &Binding) -> FactPattern {
-    let fixed_value = |term: &Term| match term {
-        Term::Constant(value) => Some(*value),
-        Term::Variable(variable) => binding[*variable],
-        Term::Anonymous => None,
-    };
-    let values: Vec<Option<Value>> = atom.terms.iter().map(fixed_value).collect();
+    let values: Vec<Option<Value>> = atom.terms.iter().map(|term| term.value(binding)).collect();
 
     let free_variable = |column: usize| match atom.terms[column] {
         Term::Variable(variable) if values[column].is_none() => Some(variable.0),
@@ -213,11 +208,7 @@ pub(crate) fn forbidden_pattern(atom: &NegatedAtom, binding: &Binding) -> Option
 
 /// Returns a negated atom under a partial binding. An expression without a value matches any.
 pub(crate) fn negated_pattern(atom: &NegatedAtom, binding: &Binding) -> FactPattern {
-    let fixed_value = |term: &NegatedTerm| match term {
-        NegatedTerm::Expr(expr) => evaluate(expr, binding),
-        NegatedTerm::Existential(_) => None,
-    };
-    let values = Vec::from_iter(atom.terms.iter().map(fixed_value));
+    let values = Vec::from_iter(atom.terms.iter().map(|term| evaluate(term.expr()?, binding)));
 
     let free_variable = |column: usize| match atom.terms[column] {
         NegatedTerm::Existential(variable) => Some(variable),

@@ -1,9 +1,9 @@
 //! Ordered channels by their definition: which deliveries are possible, which loops can repeat, and
 //! which runs are fair.
 
-use crate::{budget, schedule};
+use crate::{budget, closed_lasso, replay_lasso, schedule};
 use dedalus::program::{DeliveryOrder, Program};
-use machine::{SchedulingPolicy, SimulationEnd, run};
+use machine::{SchedulingPolicy, run};
 use semantics::replay::{check_lasso, replay};
 use semantics::{LassoError, StepError};
 use support::load::program;
@@ -80,25 +80,25 @@ fn a_loop_that_covers_what_was_in_flight_need_not_repeat() {
     // the second pass cannot deliver the same messages.
     let p = ordered(TURNS);
     let text = "loop: c ; s{m(#s, a)} ; c ; c ; c ; s";
-    let found = check_lasso(&p, &schedule(&p, text), &budget());
+    let found = replay_lasso(&p, text);
     assert!(matches!(found, Err(LassoError::ChannelDiffers { .. })), "{found:?}");
     let unordered = Program { order: DeliveryOrder::Any, ..p.clone() };
     let text = "loop: c ; s{m(#s, a)} ; c ; c ; c ; s{m(#s, b)}";
-    assert!(check_lasso(&unordered, &schedule(&unordered, text), &budget()).is_ok());
+    assert!(replay_lasso(&unordered, text).is_ok());
     let closed = "loop: c ; s{m(#s, a)} ; c ; s{m(#s, b)}";
-    assert!(check_lasso(&p, &schedule(&p, closed), &budget()).is_ok());
+    assert!(replay_lasso(&p, closed).is_ok());
     let one_behind = "c loop: c ; s{m(#s, a)} ; c ; s{m(#s, b)}";
-    assert!(check_lasso(&p, &schedule(&p, one_behind), &budget()).is_ok());
+    assert!(replay_lasso(&p, one_behind).is_ok());
 }
 
 #[test]
 fn a_channel_of_one_set_may_grow() {
     let p =
         ordered("nodes c, s; output m; up(#c); sink(#c, s); m(#S)@async :- up(#C), sink(#C, S);");
-    assert!(check_lasso(&p, &schedule(&p, "loop: c ; c ; s{m(#s)}"), &budget()).is_ok());
-    let starved = check_lasso(&p, &schedule(&p, "loop: c ; s"), &budget());
+    assert!(replay_lasso(&p, "loop: c ; c ; s{m(#s)}").is_ok());
+    let starved = replay_lasso(&p, "loop: c ; s");
     assert!(matches!(starved, Err(LassoError::ChannelStarved { .. })), "{starved:?}");
-    let shrinks = check_lasso(&p, &schedule(&p, "c loop: c ; s{m(#s), m(#s)}"), &budget());
+    let shrinks = replay_lasso(&p, "c loop: c ; s{m(#s), m(#s)}");
     assert!(matches!(shrinks, Err(LassoError::ChannelDiffers { .. })), "{shrinks:?}");
 }
 
@@ -110,12 +110,9 @@ fn each_channel_is_served() {
         "nodes c, d, s; output m; go(#d, s)@1; up(#c); sink(#c, s);
          m(#S)@async :- go(#D, S); m(#S)@async :- up(#C), sink(#C, S);",
     );
-    let starved = check_lasso(&p, &schedule(&p, "d loop: c ; d ; s{m(#s) from c}"), &budget());
+    let starved = replay_lasso(&p, "d loop: c ; d ; s{m(#s) from c}");
     assert!(matches!(starved, Err(LassoError::ChannelStarved { .. })), "{starved:?}");
-    assert!(
-        check_lasso(&p, &schedule(&p, "d ; s{m(#s)} loop: c ; d ; s{m(#s) from c}"), &budget())
-            .is_ok()
-    );
+    assert!(replay_lasso(&p, "d ; s{m(#s)} loop: c ; d ; s{m(#s) from c}").is_ok());
 }
 
 #[test]
@@ -124,7 +121,7 @@ fn runs_keep_the_order_and_are_written_with_senders() {
         let p = ordered(text);
         for seed in seeds::range(seeds::capped(60)) {
             let found = run(&p, SchedulingPolicy::Seeded(seed), &budget());
-            let SimulationEnd::Closed(lasso) = &found.end else { panic!("{:?}", found.end) };
+            let lasso = closed_lasso(&found);
             let shown = found.schedule.show(&p);
             assert_eq!(schedule(&p, &shown), found.schedule, "{shown}");
             assert_eq!(check_lasso(&p, &found.schedule, &budget()).as_ref(), Ok(lasso));

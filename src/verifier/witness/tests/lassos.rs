@@ -1,22 +1,18 @@
 //! Replays runs that end in a loop, and checks which claims about them are accepted.
 
-use crate::{MARRIAGE, ORDER, budget, fact, schedule};
+use crate::{MARRIAGE, ORDER, budget, fact, replay_lasso, schedule};
 use dedalus::program::Program;
 use semantics::replay::{ClaimError, check_claim};
-use semantics::{LassoError, LassoRun, check_lasso};
+use semantics::{LassoError, LassoRun};
 use support::load::program;
-
-fn check(program: &Program, text: &str) -> Result<LassoRun, LassoError> {
-    check_lasso(program, &schedule(program, text), &budget())
-}
 
 /// Returns the reason why a schedule is refused, as text.
 fn refusal(program: &Program, text: &str) -> String {
-    check(program, text).expect_err(text).describe(program)
+    replay_lasso(program, text).expect_err(text).describe(program)
 }
 
 fn model(program: &Program, run: &LassoRun) -> Vec<String> {
-    run.ultimate_model(program).iter().map(|f| program.show_fact(f.node, &f.fact)).collect()
+    run.ultimate_model(program).iter().map(|f| f.show(program)).collect()
 }
 
 #[test]
@@ -25,8 +21,8 @@ fn two_schedules_of_the_marriage_differ_in_runaway() {
     let late = "n1 ; n1{i_do(#n1, bride)} ; n1{i_do(#n1, groom)} loop: n1";
     let together = "n1 ; n1{i_do(#n1, bride), i_do(#n1, groom)} loop: n1";
     let both = ["i_do(#n1, bride)", "i_do(#n1, groom)"];
-    assert_eq!(model(&p, &check(&p, late).unwrap()), [both[0], both[1], "runaway(#n1)"]);
-    assert_eq!(model(&p, &check(&p, together).unwrap()), both);
+    assert_eq!(model(&p, &replay_lasso(&p, late).unwrap()), [both[0], both[1], "runaway(#n1)"]);
+    assert_eq!(model(&p, &replay_lasso(&p, together).unwrap()), both);
 
     let runaway = fact(&p, "runaway(#n1)");
     assert!(check_claim(&p, &schedule(&p, late), &runaway, true, &budget()).is_ok());
@@ -38,7 +34,7 @@ fn two_schedules_of_the_marriage_differ_in_runaway() {
 #[test]
 fn records_say_exactly_what_happened() {
     let p = program(ORDER);
-    let run = check(&p, "c ; s{m(#s, b)} ; s{m(#s, a)} loop: c ; s").unwrap();
+    let run = replay_lasso(&p, "c ; s{m(#s, b)} ; s{m(#s, a)} loop: c ; s").unwrap();
     assert_eq!((run.stem, run.records.len()), (3, 5));
     let second = &run.records[2];
     assert_eq!((p.show_node(second.node).as_str(), second.step), ("s", 2));
@@ -47,8 +43,7 @@ fn records_say_exactly_what_happened() {
         assert!(derived.iter().any(|f| f == expected), "{derived:?}");
     }
     assert!(!derived.iter().any(|f| f == "m(#s, b)" || f == "before(#s, a, b)"), "{derived:?}");
-    let sent: Vec<String> =
-        run.records[0].sent.iter().map(|m| p.show_fact(m.node, &m.fact)).collect();
+    let sent: Vec<String> = run.records[0].sent.iter().map(|m| m.show(&p)).collect();
     assert_eq!(sent, ["m(#s, a)", "m(#s, b)"]);
     assert_eq!(model(&p, &run), ["before(#s, b, a)"]);
 }
@@ -73,7 +68,7 @@ fn copies_that_are_not_in_flight_are_refused_with_their_step() {
             "none is in flight",
         ),
     ] {
-        let error = check(&p, text).unwrap_err();
+        let error = replay_lasso(&p, text).unwrap_err();
         let LassoError::Impossible(_) = &error else { panic!("{error:?}") };
         let said = error.describe(&p);
         assert!(said.contains(place) && said.contains(why), "{text}: {said}");
@@ -89,7 +84,7 @@ fn a_message_is_not_delivered_in_the_step_that_sends_it() {
 #[test]
 fn a_finite_schedule_is_no_run() {
     let p = program(MARRIAGE);
-    assert_eq!(check(&p, "n1").unwrap_err(), LassoError::NoLoop);
+    assert_eq!(replay_lasso(&p, "n1").unwrap_err(), LassoError::NoLoop);
 }
 
 #[test]
@@ -126,16 +121,16 @@ fn a_message_sent_in_the_loop_and_never_delivered_starves() {
 #[test]
 fn buffers_may_grow_but_not_shrink_over_a_loop() {
     let p = program(RESEND);
-    let level = check(&p, "s loop: s{f(#s)}").unwrap();
+    let level = replay_lasso(&p, "s loop: s{f(#s)}").unwrap();
     assert_eq!(level.start, level.end);
     assert_eq!(model(&p, &level), ["o(#s)"]);
 
-    let growing = check(&p, "s loop: s{f(#s)} ; s").unwrap();
+    let growing = replay_lasso(&p, "s loop: s{f(#s)} ; s").unwrap();
     assert!(growing.start.values().sum::<u64>() < growing.end.values().sum::<u64>());
     assert_eq!(model(&p, &growing), [] as [&str; 0]);
 
     // Three copies are always in flight, but not the same ones: each pass delivers the oldest copy.
-    let surplus = check(&p, "s ; s ; s loop: s{f(#s)}").unwrap();
+    let surplus = replay_lasso(&p, "s ; s ; s loop: s{f(#s)}").unwrap();
     assert_eq!(surplus.start.values().sum::<u64>(), 3);
 
     let shrinks = refusal(&p, "s ; s ; s loop: s{f(#s), f(#s)}");
@@ -160,7 +155,7 @@ fn a_message_sent_every_second_step_cannot_arrive_at_every_step() {
     assert!(spends.contains("cannot repeat forever"), "{spends}");
     let odd = refusal(&p, &format!("{stock} loop: s{{f(#s)}}"));
     assert!(odd.contains("the loop cannot repeat, because"), "{odd}");
-    let fair = check(&p, &format!("{stock} loop: s{{f(#s)}} ; s")).unwrap();
+    let fair = replay_lasso(&p, &format!("{stock} loop: s{{f(#s)}} ; s")).unwrap();
     assert!(!fair.holds(&fact(&p, "o(#s)")));
 }
 
@@ -168,7 +163,7 @@ fn a_message_sent_every_second_step_cannot_arrive_at_every_step() {
 fn facts_hold_on_steps_not_on_states() {
     // The state of `s` never changes, but `o` is true only in every second step.
     let p = program(RESEND);
-    let run = check(&p, "s ; s loop: s{f(#s)} ; s{f(#s)} ; s").unwrap();
+    let run = replay_lasso(&p, "s ; s loop: s{f(#s)} ; s{f(#s)} ; s").unwrap();
     assert!(!run.holds(&fact(&p, "o(#s)")));
     assert!(run.records.iter().any(|r| r.derived.contains(&fact(&p, "o(#s)").fact)));
 }
@@ -177,10 +172,10 @@ fn facts_hold_on_steps_not_on_states() {
 fn a_loop_that_starts_before_the_last_event_is_refused() {
     let p = program("nodes a, b; output p; e(#a)@3; p() :- e(); q(#a, x);");
     assert_eq!(
-        check(&p, "a ; a ; b loop: a ; b").unwrap_err().describe(&p),
+        replay_lasso(&p, "a ; a ; b loop: a ; b").unwrap_err().describe(&p),
         "the loop starts too early: a has taken 2 local steps, but it has an event at local step 3"
     );
-    let run = check(&p, "a ; a ; a loop: a ; b").unwrap();
+    let run = replay_lasso(&p, "a ; a ; a loop: a ; b").unwrap();
     assert!(run.records[2].derived.contains(&fact(&p, "e(#a)").fact));
     assert!(!run.records[3].derived.contains(&fact(&p, "e(#a)").fact));
 }
@@ -195,15 +190,15 @@ fn a_loop_that_changes_a_state_is_refused() {
 #[test]
 fn the_same_message_from_two_senders_is_two_copies() {
     let p = program("nodes a, b, s; output f; on(#a)@1; on(#b)@1; f(#s)@async :- on(#X);");
-    assert!(check(&p, "a ; b ; s{f(#s), f(#s)} loop: a ; b ; s").is_ok());
-    assert!(check(&p, "a ; b ; s{f(#s)} ; s{f(#s)} loop: a ; b ; s").is_ok());
+    assert!(replay_lasso(&p, "a ; b ; s{f(#s), f(#s)} loop: a ; b ; s").is_ok());
+    assert!(replay_lasso(&p, "a ; b ; s{f(#s)} ; s{f(#s)} loop: a ; b ; s").is_ok());
     assert!(refusal(&p, "a ; b ; s{f(#s)} loop: a ; b ; s").contains("not fair"));
 }
 
 #[test]
 fn a_step_that_errs_says_so() {
     let p = program("nodes a; go(#a, 0)@2; q(8 / N) :- go(N);");
-    let error = check(&p, "a ; a loop: a").unwrap_err();
+    let error = replay_lasso(&p, "a ; a loop: a").unwrap_err();
     assert!(error.describe(&p).contains("step 2"), "{}", error.describe(&p));
     let diagnostic = error.diagnostic(&p);
     assert_eq!((diagnostic.code.0, diagnostic.secondary.len()), ("E0707", 1));

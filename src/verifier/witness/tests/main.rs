@@ -15,7 +15,9 @@ mod violations;
 
 use dedalus::program::{LocatedFact, Program};
 use dedalus::schedule::{Schedule, parse};
+use machine::{SimulatedRun, SimulationEnd};
 use semantics::budget::Budget;
+use semantics::{LassoError, LassoRun, check_lasso};
 
 fn schedule(program: &Program, text: &str) -> Schedule {
     parse::parse(program, "schedule", text)
@@ -29,6 +31,16 @@ fn fact(program: &Program, text: &str) -> LocatedFact {
 
 fn budget() -> Budget {
     Budget { max_facts: 1000, max_transitions: 2000, ..Budget::default() }
+}
+
+fn replay_lasso(program: &Program, text: &str) -> Result<LassoRun, LassoError> {
+    check_lasso(program, &schedule(program, text), &budget())
+}
+
+/// Returns the loop of a simulated run that must have closed one.
+fn closed_lasso(run: &SimulatedRun) -> &LassoRun {
+    let SimulationEnd::Closed(lasso) = &run.end else { panic!("{:?}", run.end) };
+    lasso
 }
 
 /// The marriage ceremony of the paper (semantics §4). If the groom's message arrives late, he stays

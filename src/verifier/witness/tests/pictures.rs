@@ -1,9 +1,8 @@
 //! Draws replayed runs.
 
-use crate::{MARRIAGE, budget, fact, schedule};
+use crate::{MARRIAGE, fact, replay_lasso};
 use dedalus::source::SourceMap;
 use render::style::Style;
-use semantics::check_lasso;
 use support::load::program;
 use witness::decision::Decision;
 use witness::trace::{RecordedRun, ShownSteps, TraceSubject};
@@ -13,10 +12,7 @@ fn draw(source: &str, schedules: &[&str], contested: Option<&str>, width: usize)
     let p = program(source);
     let mut sources = SourceMap::default();
     sources.add("test.ded", source);
-    let runs: Vec<_> = schedules
-        .iter()
-        .map(|text| check_lasso(&p, &schedule(&p, text), &budget()).unwrap())
-        .collect();
+    let runs: Vec<_> = schedules.iter().map(|text| replay_lasso(&p, text).unwrap()).collect();
     let contested = contested.map(|text| fact(&p, text));
     let recorded = runs.iter().map(|run| RecordedRun {
         fact: contested.as_ref(),

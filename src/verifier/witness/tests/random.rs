@@ -1,10 +1,10 @@
 //! Simulates random runs of small random programs. Each run replays from its text and from its JSON
 //! form with the same steps. If the check accepts a lasso, the unrolled run is fair.
 
-use crate::{budget, schedule};
+use crate::{budget, closed_lasso, schedule};
 use dedalus::program::{LocatedFact, Program};
 use dedalus::schedule::{Delivered, Schedule};
-use machine::{SchedulingPolicy, SimulationEnd, run};
+use machine::{SchedulingPolicy, run};
 use rand::rngs::ChaCha8Rng;
 use rand::{RngExt, SeedableRng};
 use semantics::replay::replay;
@@ -79,7 +79,7 @@ fn runs_replay_from_their_text_and_their_json() {
             (0..4).map(|seed| run(&p, SchedulingPolicy::Seeded(seed), &budget())).collect();
         let mut closed = Vec::new();
         for run in &runs {
-            let SimulationEnd::Closed(lasso) = &run.end else { panic!("{:?}", run.end) };
+            let lasso = closed_lasso(run);
             let text = run.schedule.show(&p);
             assert_eq!(schedule(&p, &text), run.schedule, "{text}");
             assert_eq!(
@@ -115,7 +115,7 @@ fn shrinking_keeps_the_claim_and_leaves_nothing_to_drop() {
     for seed in 0..count {
         let p = random_program(&mut generator);
         let found = run(&p, SchedulingPolicy::Seeded(seed), &budget());
-        let SimulationEnd::Closed(lasso) = &found.end else { panic!("{:?}", found.end) };
+        let lasso = closed_lasso(&found);
         let Some(fact) =
             lasso.records.iter().flat_map(|r| r.derived.iter().map(|f| (r.node, f))).last()
         else {
@@ -190,12 +190,7 @@ fn accepted_lassos_are_fair_when_unrolled_and_starving_ones_are_not() {
                         starving += 1;
                         let unrolled = unroll(&p, &lasso).expect("a starving loop repeats too");
                         let waiting = oldest_waiting(&unrolled, end);
-                        assert!(
-                            waiting.is_some(),
-                            "{} {}",
-                            lasso.show(&p),
-                            p.show_fact(message.node, &message.fact)
-                        );
+                        assert!(waiting.is_some(), "{} {}", lasso.show(&p), message.show(&p));
                     }
                     Err(_) => {}
                 }
@@ -211,7 +206,7 @@ fn accepted_lassos_are_fair_when_unrolled_and_starving_ones_are_not() {
 fn unroll(p: &Program, lasso: &Schedule) -> Option<Vec<StepRecord>> {
     let mut stem = lasso.stem.clone();
     stem.extend(std::iter::repeat_n(&lasso.cycle, ROUNDS).flatten().cloned());
-    replay(p, &Schedule { stem, cycle: Vec::new() }, &budget()).ok()
+    replay(p, &Schedule::without_loop(stem), &budget()).ok()
 }
 
 /// Returns a message with a copy that is sent before the record `until` and never delivered. The

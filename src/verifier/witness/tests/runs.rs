@@ -1,6 +1,6 @@
 //! Simulates single runs.
 
-use crate::{MARRIAGE, ORDER, budget};
+use crate::{MARRIAGE, ORDER, budget, closed_lasso};
 use dedalus::program::Program;
 use machine::{SchedulingPolicy, SimulatedRun, SimulationEnd, finish, run};
 use semantics::budget::{Bound, Budget};
@@ -9,8 +9,8 @@ use std::collections::BTreeSet;
 use support::load::program;
 
 fn model(p: &Program, run: &SimulatedRun) -> Vec<String> {
-    let SimulationEnd::Closed(lasso) = &run.end else { panic!("{:?}", run.end) };
-    lasso.ultimate_model(p).iter().map(|f| p.show_fact(f.node, &f.fact)).collect()
+    let lasso = closed_lasso(run);
+    lasso.ultimate_model(p).iter().map(|f| f.show(p)).collect()
 }
 
 #[test]

@@ -1,9 +1,18 @@
 //! Replays runs that claim to violate a property.
 
 use crate::{budget, schedule};
+use dedalus::program::{Program, Property};
 use semantics::replay::{ClaimError, LassoError};
-use semantics::violation::check_violation;
+use semantics::violation::{Violation, check_violation};
 use support::load::program;
+
+fn replay_violation(
+    program: &Program,
+    text: &str,
+    property: &Property,
+) -> Result<Violation, ClaimError> {
+    check_violation(program, &schedule(program, text), property, &budget())
+}
 
 #[test]
 fn a_never_relation_is_violated_in_the_last_step() {
@@ -15,12 +24,12 @@ fn a_never_relation_is_violated_in_the_last_step() {
     let together = schedule(&p, "c ; s{m(#s, a), m(#s, b)}");
     assert_eq!(check_violation(&p, &together, bad, &budget()).unwrap().facts, ["bad(#s)"]);
     for text in ["c ; s{m(#s, a)} ; s{m(#s, b)}", "c ; s{m(#s, a), m(#s, b)} ; s", "c", ""] {
-        let error = check_violation(&p, &schedule(&p, text), bad, &budget()).unwrap_err();
+        let error = replay_violation(&p, text, bad).unwrap_err();
         assert_eq!(error, ClaimError::NotViolated(*bad), "{text}");
     }
-    let impossible = check_violation(&p, &schedule(&p, "s{m(#s, a)}"), bad, &budget()).unwrap_err();
+    let impossible = replay_violation(&p, "s{m(#s, a)}", bad).unwrap_err();
     assert_eq!(impossible.impossible().map(|step| step.index), Some(0));
-    let endless = check_violation(&p, &schedule(&p, "c loop: s"), bad, &budget()).unwrap_err();
+    let endless = replay_violation(&p, "c loop: s", bad).unwrap_err();
     assert_eq!(endless, ClaimError::NotFinite);
 }
 
@@ -31,12 +40,12 @@ fn an_observer_relation_is_violated_in_the_last_snapshot() {
          both(X, Y) :- holds(X), holds(Y), X < Y;",
     );
     let both = &p.properties[0];
-    assert!(p.relation(both.relation).observer);
+    assert!(p.is_observer(both.relation));
     // `a` has its tick in its first step, and `b` in its second. A snapshot contains both ticks
     // only if `a` has taken no further step.
-    let seen = check_violation(&p, &schedule(&p, "b ; a ; b"), both, &budget()).unwrap();
+    let seen = replay_violation(&p, "b ; a ; b", both).unwrap();
     assert_eq!(seen.facts, ["both(a, b)"]);
-    let missed = check_violation(&p, &schedule(&p, "b ; a ; a ; b"), both, &budget()).unwrap_err();
+    let missed = replay_violation(&p, "b ; a ; a ; b", both).unwrap_err();
     assert_eq!(missed, ClaimError::NotViolated(*both));
 }
 
@@ -45,7 +54,7 @@ fn there_is_no_snapshot_before_the_first_step_of_each_node() {
     let p = program(
         "nodes a, b; never alone; up(#a); up(#b); alone(#X) :- up(#X), node(Y), X != Y, notin up(#Y);",
     );
-    let alone = check_violation(&p, &schedule(&p, "a"), &p.properties[0], &budget()).unwrap_err();
+    let alone = replay_violation(&p, "a", &p.properties[0]).unwrap_err();
     assert_eq!(alone, ClaimError::NotViolated(p.properties[0]));
 }
 
@@ -64,12 +73,10 @@ fn a_fair_run_violates_what_must_hold_finally() {
     assert_eq!((seen.facts, seen.stem, seen.at), (vec!["twice(#b)".to_string()], 2, 2));
     // The first pass starts while the snapshot still shows `done`, so the violation belongs to the
     // second.
-    let late =
-        check_violation(&p, &schedule(&p, "a ; b{m(#b)} ; b{n(#b)} loop: a ; b"), done, &budget())
-            .unwrap();
+    let late = replay_violation(&p, "a ; b{m(#b)} ; b{n(#b)} loop: a ; b", done).unwrap();
     assert_eq!((late.facts.len(), late.stem, late.at), (0, 5, 5));
-    let finite = check_violation(&p, &schedule(&p, "a ; b{m(#b)}"), done, &budget()).unwrap_err();
+    let finite = replay_violation(&p, "a ; b{m(#b)}", done).unwrap_err();
     assert_eq!(finite, ClaimError::Lasso(LassoError::NoLoop));
-    let unfair = check_violation(&p, &schedule(&p, "a loop: a ; b"), done, &budget()).unwrap_err();
+    let unfair = replay_violation(&p, "a loop: a ; b", done).unwrap_err();
     assert!(matches!(unfair, ClaimError::Lasso(LassoError::MessageStarved(_))), "{unfair:?}");
 }

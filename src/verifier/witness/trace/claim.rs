@@ -97,9 +97,10 @@ impl Claim {
     /// relations, starting with those that the goals read.
     pub(super) fn none(clauses: &Clauses<'_>) -> Claim {
         let program = clauses.program;
-        let declared = program.properties.iter().filter(|property| property.promise.is_none());
-        let goals =
-            declared.map(|property| property.relation).chain(program.outputs.iter().copied());
+        let goals = program
+            .stated_properties()
+            .map(|property| property.relation)
+            .chain(program.outputs.iter().copied());
         let read = goals.flat_map(|goal| {
             if clauses.is_stored(goal) { vec![goal] } else { clauses.dependencies(goal) }
         });
@@ -445,7 +446,7 @@ impl<'a> ClaimBuilder<'_, 'a> {
         };
 
         let what = self.clauses.show_pattern(pattern);
-        let condition = if program.environment.unlocated.contains(&pattern.relation) {
+        let condition = if program.is_unlocated(pattern.relation) {
             format!("{what} is {holds}")
         } else if let Some(node) = pattern.location() {
             self.claim.nodes.push(node);

@@ -73,8 +73,9 @@ impl<'a> Clauses<'a> {
         let mut arriving = heads_of_kind(RuleKind::Async);
         arriving.extend(program.environment.inputs.iter().map(|rule| rule.relation));
         arriving.extend(program.environment.restarted);
-        let relations = (0..program.relations.len() as u32).map(RelationId);
-        arriving.extend(relations.filter(|&id| program.relation(id).kind == RelationKind::Event));
+        arriving.extend(
+            program.relation_ids().filter(|&id| program.relation(id).kind == RelationKind::Event),
+        );
 
         let mut clauses = Clauses {
             program,
@@ -258,7 +259,7 @@ impl<'a> Clauses<'a> {
         let arity = self.program.relation(fact.relation).arity;
         let keys = match self.key_count(fact.relation) {
             Some(keys) => keys,
-            None if self.is_lattice(fact.relation) => arity - 1,
+            None if self.program.merges(fact.relation) => arity - 1,
             None => arity,
         };
         let mut pattern = FactPattern::from_fact(fact);
@@ -313,12 +314,8 @@ impl<'a> Clauses<'a> {
         self.key_count(id).is_some()
     }
 
-    pub(super) fn is_lattice(&self, id: RelationId) -> bool {
-        self.program.relation(id).lattice.is_some()
-    }
-
     pub(super) fn is_observer(&self, id: RelationId) -> bool {
-        self.program.relation(id).observer
+        self.program.is_observer(id)
     }
 
     /// Whether a fact is the event that a node gets in its first step after a restart.

@@ -311,7 +311,7 @@ impl<'a> Search<'a> {
         let path = Path::root(first_topic).demoted_by(LARGE_DETOUR);
         let rules = clauses.program.rules_and_observers();
         let mut read: Relations = rules.flat_map(|rule| rule.reads()).collect();
-        read.extend(clauses.program.properties.iter().map(|property| property.relation));
+        read.extend(clauses.program.property_relations());
         if clauses.program.asks_for_confluence() {
             read.extend(&clauses.program.outputs);
         }

@@ -74,7 +74,7 @@ impl<'w> TraceWriter<'w> {
         let final_state = self.final_state();
         Trace {
             title: if let [only] = self.runs { only.recorded.title.clone() } else { String::new() },
-            nodes: program.node_ids().map(|node| program.show_node(node)).collect(),
+            nodes: program.node_names(),
             rule: self.claim.rule.map(|span| clauses.quote(span)),
             conditions: if decision.is_some() { Vec::new() } else { self.claim.conditions.clone() },
             decision,

@@ -11,7 +11,7 @@ use super::preference::last_preferring;
 use super::support::Scope;
 use crate::provenance::rules::firings;
 use crate::senders::received_by_step;
-use dedalus::program::{Fact, Fault, NodeId, Program, RelationKind, RuleKind, Value, When};
+use dedalus::program::{Fact, NodeId, Program, RelationKind, RuleKind, Value, When};
 use semantics::facts::FactSet;
 use semantics::snapshot::{VisibleNodes, located};
 use semantics::{Simulation, StepRecord};
@@ -138,7 +138,7 @@ impl<'a> Step<'a> {
     }
 
     pub(super) fn restarts(&self) -> bool {
-        self.record.faults.contains(&Fault::Restart)
+        self.record.restarts()
     }
 
     /// Iterates over the timers that it sets, apart from one that triggers it.
@@ -342,7 +342,7 @@ pub(super) fn shared_steps(runs: &[Run<'_>]) -> usize {
 
 /// Whether a timer that a step cancels goes with a restart, as opposed to a `delete` rule.
 fn is_erased(clauses: &Clauses<'_>, record: &StepRecord, timer: &Fact) -> bool {
-    if !record.faults.contains(&Fault::Restart) {
+    if !record.restarts() {
         return false;
     }
     let facts =
@@ -455,7 +455,7 @@ fn with_rederived(
     let idle = simulation.idle_facts(record.node).unwrap_or_default();
     let rederived = dropped.into_iter().filter(|fact| idle.contains(&without_location(fact)));
 
-    let restarts = record.faults.contains(&Fault::Restart);
+    let restarts = record.restarts();
     let reads_only_constants =
         |clause: &Clause| clause.reads().all(|read| clauses.is_constant(read));
     // A restart also brings back the initial state, which the step itself may have replaced.
@@ -496,13 +496,13 @@ fn carried_state(
 ) -> NextState {
     let program = clauses.program;
     let node = record.node;
-    if !record.faults.contains(&Fault::Restart) && !record.crashes() {
+    if !record.restarts() && !record.crashes() {
         let carried = latest.update(clauses, record);
         return NextState { after_writes: carried.clone(), after: carried };
     }
 
     // The record has only what survives the fault, so evaluate the rules again.
-    let inductive = program.rules.iter().filter(|rule| rule.kind == RuleKind::Inductive);
+    let inductive = program.rules_of_kind(RuleKind::Inductive);
     let fired = inductive.flat_map(|rule| {
         firings(rule, Some(program.node_value(node)), &record.derived, &record.derived)
     });

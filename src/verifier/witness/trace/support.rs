@@ -81,7 +81,7 @@ impl Clauses<'_> {
         fact: &Fact,
         actions: &[Action],
     ) -> impl Iterator<Item = Derivation<'c>> {
-        let merges = self.is_lattice(fact.relation);
+        let merges = self.program.merges(fact.relation);
         let wanted = if merges { self.slot(fact) } else { FactPattern::from_fact(fact) };
         let candidates =
             self.with_head(fact.relation).filter(|clause| actions.contains(&clause.action));

@@ -88,9 +88,8 @@ fn are_snapshots_additive(program: &Program, dependent: &RelationSubset) -> bool
     let visibility = program.visibility();
     let kept = kept_relations(program);
     let read_by_observers = program.observers.iter().flat_map(Rule::reads);
-    let read_by_properties = program.properties.iter().map(|property| property.relation);
     read_by_observers
-        .chain(read_by_properties)
+        .chain(program.property_relations())
         .filter(|&relation| dependent.contains(relation))
         .filter(|&relation| visibility[relation] == Visibility::Mixed)
         .all(|relation| kept.contains(relation))

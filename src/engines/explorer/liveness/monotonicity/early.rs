@@ -37,7 +37,6 @@
 //! They therefore have the same outcome, violations and errors, and the search may stage an early
 //! message as soon as it is certain to be sent.
 
-use super::is_lattice;
 use super::polarity::StepPolarities;
 use crate::liveness::ids::RelationSubset;
 use crate::reduction::ReductionBug;
@@ -113,7 +112,7 @@ impl Sensitivity<'_> {
         // A greater value of a lattice is sent instead of a smaller one, and not in addition to it.
         // That is harmless only if the addressee may get the greater value early too.
         let may_be_early = self.polarities.kept.contains(head) && !self.sensitive.contains(head);
-        if is_lattice(program, head) && !may_be_early {
+        if program.merges(head) && !may_be_early {
             return true;
         }
 
@@ -142,7 +141,7 @@ impl Sensitivity<'_> {
         if !rule.can_err || rule.is_exact_persistence() {
             return false;
         }
-        let reads_lattice = rule.reads().any(|relation| is_lattice(self.program, relation));
+        let reads_lattice = rule.reads().any(|relation| self.program.merges(relation));
         let may_prevent_match = !self.polarities.body_grows(rule);
         let may_replace_value = self.program_can_fail && reads_lattice;
         may_prevent_match || may_replace_value

@@ -25,7 +25,6 @@
 //!   votes for an open request. Such a message can matter again later, so it is never dead. Since
 //!   loops have no staging steps, we require that it is sent only finitely often.
 
-use super::{is_lattice, relation_ids};
 use crate::liveness::ids::RelationSubset;
 use crate::reduction::ReductionBug;
 use dedalus::plant_bug;
@@ -60,7 +59,7 @@ pub(crate) fn staging_targets(
     mutation: Option<ReductionBug>,
 ) -> Vec<Option<RelationId>> {
     let mut targets = vec![None; program.relations.len()];
-    for relation in relation_ids(program).filter(|&relation| kept.contains(relation)) {
+    for relation in program.relation_ids().filter(|&relation| kept.contains(relation)) {
         targets[relation] = Some(relation);
     }
 
@@ -77,14 +76,14 @@ pub(crate) fn staging_targets(
         let is_only_reader = reader_counts[source] == 1;
         plant_bug!(mutation, ReductionBug::StagedCopy, is_only_reader = true);
         let is_staged_finitely_often = kept.contains(target) || transient.contains(source);
-        let involves_lattice = is_lattice(program, source) || is_lattice(program, target);
+        let involves_lattice = program.merges(source) || program.merges(target);
         if is_only_reader && is_staged_finitely_often && !involves_lattice {
             targets[source] = Some(target);
         }
     }
 
     // Only unordered network messages are staged, and only if no restart can undo that.
-    for relation in relation_ids(program) {
+    for relation in program.relation_ids() {
         let Some(target) = targets[relation] else { continue };
         let is_unordered_message =
             program.is_message(relation) && program.connection(relation).is_none();
@@ -100,7 +99,7 @@ pub(crate) fn staging_targets(
 /// Returns for each relation the number of atoms, properties and outputs that read it.
 fn count_readers(program: &Program) -> Vec<usize> {
     let read_by_rules = program.rules_and_observers().flat_map(Rule::reads);
-    let read_by_properties = program.properties.iter().map(|property| property.relation);
+    let read_by_properties = program.property_relations();
     let outputs = program.outputs.iter().copied();
 
     let mut counts = vec![0; program.relations.len()];
@@ -114,7 +113,7 @@ fn count_readers(program: &Program) -> Vec<usize> {
 /// as in `vote(N)@next :- vote(N), open();`.
 fn carried_relations(program: &Program) -> RelationSubset {
     let mut carried = RelationSubset::empty(program);
-    for rule in program.rules.iter().filter(|rule| rule.kind == RuleKind::Inductive) {
+    for rule in program.rules_of_kind(RuleKind::Inductive) {
         let head = rule.head.relation;
         if rule.positive.iter().any(|atom| atom.relation == head) {
             carried.insert(head);
@@ -139,7 +138,7 @@ fn is_copy_rule(rule: &Rule) -> bool {
 /// goes back to a given event. This is a least fixed point, so a relation cannot be its own cause.
 fn transient_relations(program: &Program) -> RelationSubset {
     let mut without_static_facts = RelationSubset::empty(program);
-    for relation in relation_ids(program).filter(|&relation| !program.relation(relation).builtin) {
+    for relation in program.relation_ids().filter(|&relation| !program.relation(relation).builtin) {
         without_static_facts.insert(relation);
     }
     for given in program.facts.iter().filter(|given| !matches!(given.when, When::Step(_))) {

@@ -42,23 +42,14 @@ pub fn retractable_relations(program: &Program) -> Vec<bool> {
     loop {
         let retracts = |rule: &&Rule| {
             rule.reads().any(|relation| is_retractable[relation])
-                || nonmonotonic_reads(rule).any(can_change)
+                || rule.nonmonotonic_reads().any(can_change)
         };
-        let mut unmarked =
-            deductive_rules(program).filter(|rule| !is_retractable[rule.head.relation]);
+        let mut unmarked = program
+            .rules_of_kind(RuleKind::Deductive)
+            .filter(|rule| !is_retractable[rule.head.relation]);
         let Some(rule) = unmarked.find(retracts) else { return is_retractable };
         is_retractable[rule.head.relation] = true;
     }
-}
-
-fn deductive_rules(program: &Program) -> impl Iterator<Item = &Rule> {
-    program.rules.iter().filter(|rule| rule.kind == RuleKind::Deductive)
-}
-
-/// Iterates over the relations that a rule negates, aggregates or reads with `exact`.
-fn nonmonotonic_reads(rule: &Rule) -> impl Iterator<Item = RelationId> {
-    let positive = rule.positive.iter().filter(|atom| atom.exact || rule.head.is_aggregated());
-    positive.map(|atom| atom.relation).chain(rule.negative.iter().map(|atom| atom.relation))
 }
 
 /// Returns the settled relations, as a greatest fixed point. By induction on strata, the next idle

@@ -29,8 +29,7 @@ use dedalus::plant_bug;
 use dedalus::program::clauses::FunctionClauses;
 use dedalus::program::rule::AggregateBehavior;
 use dedalus::program::{
-    Comparator, Condition, Destination, Expr, HeadTerm, NegatedTerm, Pattern, Program, RelationId,
-    Rule, Term, Value,
+    Condition, Destination, Expr, HeadTerm, Pattern, Program, RelationId, Rule, Term, Value,
 };
 use dedalus::source::Span;
 use dedalus::value::CompoundShape;
@@ -182,10 +181,8 @@ impl Dataflow {
         let mut variables = vec![AbstractValue::containing(ALL_CLASSES); rule.variables.len()];
         let body_location = self.bind_positive_atoms(rule, locations, &mut variables);
         self.evaluate_conditions(rule, &mut variables);
-        for term in rule.negative.iter().flat_map(|atom| &atom.terms) {
-            if let NegatedTerm::Expr(expr) = term {
-                self.evaluate(expr, &variables, rule.span);
-            }
+        for expr in rule.negated_exprs() {
+            self.evaluate(expr, &variables, rule.span);
         }
 
         let head_location = match &rule.head.destination {
@@ -248,8 +245,8 @@ impl Dataflow {
                     let left = self.evaluate(left, variables, *span);
                     let right = self.evaluate(right, variables, *span);
                     let classes = left.classes() | right.classes();
-                    let is_ordering = !matches!(comparator, Comparator::Eq | Comparator::Ne);
-                    let orders_symbols = is_ordering && classes != NO_CLASSES;
+
+                    let orders_symbols = comparator.is_ordering() && classes != NO_CLASSES;
                     if orders_symbols && !pairs::uses_order_as_inequality(rule) {
                         self.note_use(classes, SymbolDifference::Compared, *span);
                     }
@@ -404,7 +401,7 @@ impl Dataflow {
         for clause in clauses {
             let mut variables =
                 vec![AbstractValue::containing(ALL_CLASSES); clause.variables.len()];
-            let parameters = clause.positive.iter().flat_map(|atom| &atom.terms);
+            let parameters = clause.positive_terms();
             for (parameter, argument) in parameters.zip(arguments) {
                 if let Term::Variable(variable) = parameter {
                     variables[*variable] = argument.clone();

@@ -48,12 +48,12 @@ impl<'p> SymbolCollector<'p> {
     }
 
     fn visit_rule(&mut self, rule: &'p Rule) {
-        for term in rule.positive.iter().flat_map(|atom| &atom.terms).chain(&rule.location) {
+        for term in rule.positive_terms().chain(&rule.location) {
             if let Term::Constant(value) = term {
                 self.visit_value(*value, rule.span);
             }
         }
-        for part in rule.exprs().flat_map(Expr::subexpressions) {
+        for part in rule.subexpressions() {
             match part {
                 Expr::Constant(value) => self.visit_value(*value, rule.span),
                 Expr::Apply(function, _) => self.visit_function(function, rule.span),

@@ -63,7 +63,7 @@ impl RefutedClaims {
     fn compare(&mut self, instance: &Program, runs: &[RandomRun]) {
         // Runs with other inputs or choices may differ.
         let are_comparable = instance.choices.is_empty() && !instance.compares_inputs();
-        for relation in RelationId::range(instance.relations.len()) {
+        for relation in instance.relation_ids() {
             if are_comparable && !agree(runs, relation, RandomRun::occurring) {
                 self.ever.insert(predicate_of(relation));
             }

@@ -196,10 +196,7 @@ pub struct SimulatedViolation {
 impl SimulatedViolation {
     /// Returns the schedule of the run.
     pub fn schedule(&self) -> Schedule {
-        Schedule {
-            stem: self.records.iter().map(StepRecord::scheduled).collect(),
-            cycle: Vec::new(),
-        }
+        Schedule::without_loop(self.records.iter().map(StepRecord::scheduled).collect())
     }
 }
 

@@ -221,7 +221,7 @@ fn static_views(simulation: &mut Simulation<'_>, rules: &ClausalProgram) -> Opti
     let program = simulation.program();
     let is_view = |relation: RelationId| {
         let declaration = &rules.predicates[relation];
-        program.relation(relation).observer
+        program.is_observer(relation)
             && declaration.is_static()
             && !matches!(declaration.kind, PredicateKind::BuiltIn(_))
     };

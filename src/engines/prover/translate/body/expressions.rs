@@ -12,7 +12,7 @@ use crate::translate::{Translator, UninterpretedFunction};
 use dedalus::function::Function;
 use dedalus::lattice::Lattice;
 use dedalus::program::rule::BinaryOperator;
-use dedalus::program::{self as source, Comparator, Condition, Expr, Pattern, Value, VariableId};
+use dedalus::program::{self as source, Condition, Expr, Pattern, Value, VariableId};
 use dedalus::value::CompoundShape;
 use smt::terms::{SmtTerm, Sort};
 
@@ -136,7 +136,7 @@ impl ClauseBuilder<'_, '_> {
             Condition::Compare { comparator, left, right, .. } => {
                 let left = self.expression(left, class)?;
                 let right = self.expression(right, class)?;
-                if !matches!(comparator, Comparator::Eq | Comparator::Ne) {
+                if comparator.is_ordering() {
                     self.translator.classes.mark_ordered(class);
                 }
                 self.literals.push(ClauseLiteral::Test(compare(*comparator, left, right)));

@@ -79,7 +79,7 @@ impl ClauseBuilder<'_, '_> {
     fn head_arguments(&mut self, step: Option<u64>) -> Result<Vec<SmtTerm>, TranslationError> {
         let head = &self.rule.head;
         let mut terms = head.terms.iter().zip(self.term_classes(head.relation));
-        if self.translator.program.environment.unlocated.contains(&head.relation) {
+        if self.translator.program.is_unlocated(head.relation) {
             // Skip the dummy location.
             terms.next();
         }
@@ -155,7 +155,7 @@ impl ClauseBuilder<'_, '_> {
     /// Even a value that comes from an input can be `{}`.
     fn exclude_bottom(&mut self, value: SmtTerm) {
         let head = &self.rule.head;
-        if self.translator.program.relation(head.relation).lattice.is_none() {
+        if !self.translator.program.merges(head.relation) {
             return;
         }
         let is_scalar = match head.terms.last() {

@@ -167,10 +167,6 @@ impl Builder<'_> {
         self.graph.operators[operator].is_extent = true;
     }
 
-    fn is_lattice(&self, relation: RelationId) -> bool {
-        self.program.relation(relation).lattice.is_some()
-    }
-
     /// Adds the inputs, and the extents of the relations that none of the `deductive` rules derive.
     fn add_inputs<'r>(&mut self, deductive: impl Iterator<Item = &'r PlannedRule>) {
         let count = self.program.relations.len();
@@ -191,7 +187,7 @@ impl Builder<'_> {
 
     /// Adds the union of some sets of facts of one relation.
     fn add_union(&mut self, relation: RelationId, parts: Vec<OperatorId>) -> OperatorId {
-        self.add(Operation::Union { merges: self.is_lattice(relation) }, parts)
+        self.add(Operation::Union { merges: self.program.merges(relation) }, parts)
     }
 
     /// Adds the extents of the relations that the deductive rules of one component derive.
@@ -251,7 +247,7 @@ impl Builder<'_> {
         for rule in rules {
             let head = rule.head.relation;
             if rule.kind == RuleKind::Async {
-                sends_lattice |= self.is_lattice(head);
+                sends_lattice |= self.program.merges(head);
                 sent.push(self.add_rule(rule));
             } else if rule.is_persistence {
                 kept.entry(head).or_default().push(self.graph.extents[head]);

@@ -21,7 +21,7 @@
 
 use super::conditions::BodyConditions;
 use super::{JoinInstruction, JoinOperation, JoinPlan};
-use dedalus::program::{Destination, Expr, Head, HeadTerm, Program, VariableId};
+use dedalus::program::{Destination, Expr, Head, Program, VariableId};
 
 /// The position of a read that keeps a loop from ever being abandoned.
 const FOREVER: usize = usize::MAX;
@@ -135,14 +135,6 @@ fn head_reads(head: &Head) -> Vec<VariableId> {
     if let Destination::At(expr) = &head.destination {
         registers.extend(expr.variables());
     }
-    for term in &head.terms {
-        match term {
-            HeadTerm::Expr(expr) => registers.extend(expr.variables()),
-            HeadTerm::Aggregate(aggregate) => {
-                registers.push(aggregate.variable);
-                registers.extend(&aggregate.keys);
-            }
-        }
-    }
+    registers.extend(head.variables());
     registers
 }

@@ -9,7 +9,6 @@
 //! all later ones are *pinned*: they follow the last positive atom, in the order of the definition.
 
 use super::{JoinOperation, KeyOperand, Probe, can_match};
-use dedalus::program::rule::Comparator;
 use dedalus::program::{Condition, Expr, NegatedAtom, NegatedTerm, Program, Rule, VariableId};
 
 /// The conditions of one rule. The definition evaluates `movable` and then `pinned`, in order.
@@ -113,8 +112,7 @@ fn to_operation(condition: Condition) -> JoinOperation {
 fn can_raise_error(condition: &Condition) -> bool {
     match condition {
         Condition::Compare { comparator, left, right, checked, .. } => {
-            let is_ordering = !matches!(comparator, Comparator::Eq | Comparator::Ne);
-            left.computes() || right.computes() || (*checked && is_ordering)
+            left.computes() || right.computes() || (*checked && comparator.is_ordering())
         }
         Condition::Bind { value, .. } => value.computes(),
         Condition::Member { .. } => true,

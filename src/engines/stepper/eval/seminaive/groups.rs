@@ -5,7 +5,7 @@
 //! is (`Account`, `Amount`, `Id`). Sorting the tuples reveals duplicates and makes each group
 //! contiguous, and the result does not depend on the order in which bindings were found.
 
-use dedalus::program::{Aggregate, Head, HeadTerm, Value};
+use dedalus::program::{Aggregate, Head, Value};
 use semantics::eval::{RuntimeError, scalar};
 
 /// The initial value of [`AggregateGroups::compact_at`].
@@ -28,13 +28,13 @@ impl AggregateGroups {
         for tuples in &mut self.tuples {
             tuples.clear();
         }
-        self.tuples.resize_with(aggregates(head).count(), Vec::new);
+        self.tuples.resize_with(head.aggregates().count(), Vec::new);
         self.compact_at = FIRST_COMPACTION;
     }
 
     /// Adds the binding in `registers` to the group with this key.
     pub(super) fn add(&mut self, head: &Head, key: &[Value], registers: &[Value]) {
-        for (tuples, aggregate) in self.tuples.iter_mut().zip(aggregates(head)) {
+        for (tuples, aggregate) in self.tuples.iter_mut().zip(head.aggregates()) {
             tuples.extend_from_slice(key);
             tuples.push(registers[aggregate.variable]);
             tuples.extend(aggregate.keys.iter().map(|&variable| registers[variable]));
@@ -64,7 +64,7 @@ impl AggregateGroups {
             let mut smallest_error: Option<RuntimeError> = None;
             values.clear();
 
-            for (tuples, aggregate) in unread.iter_mut().zip(aggregates(head)) {
+            for (tuples, aggregate) in unread.iter_mut().zip(head.aggregates()) {
                 match consume_group(tuples, key, aggregate) {
                     Ok(value) => values.extend(value),
                     Err(error) => smallest_error = Some(smallest_error.unwrap_or(error).min(error)),
@@ -80,7 +80,7 @@ impl AggregateGroups {
     }
 
     fn sort_and_dedup(&mut self, head: &Head, key_len: usize) {
-        for (tuples, aggregate) in self.tuples.iter_mut().zip(aggregates(head)) {
+        for (tuples, aggregate) in self.tuples.iter_mut().zip(head.aggregates()) {
             let width = tuple_width(key_len, aggregate);
             let tuple = |index: usize| &tuples[index * width..(index + 1) * width];
 
@@ -110,11 +110,4 @@ fn consume_group(
 
 fn tuple_width(key_len: usize, aggregate: &Aggregate) -> usize {
     key_len + 1 + aggregate.keys.len()
-}
-
-fn aggregates(head: &Head) -> impl Iterator<Item = &Aggregate> {
-    head.terms.iter().filter_map(|term| match term {
-        HeadTerm::Aggregate(aggregate) => Some(aggregate),
-        HeadTerm::Expr(_) => None,
-    })
 }

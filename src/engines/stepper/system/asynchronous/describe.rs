@@ -10,6 +10,7 @@ use crate::system::network::deliveries::BufferDelivery;
 use crate::system::network::traffic::TakenCopies;
 use crate::system::network::{AddressedFact, EMPTY_BUFFER};
 use dedalus::program::{AffectedMessages, Fact, Fault, LocatedFact, NodeId};
+use itertools::Itertools;
 use search::system::{TransitionChoice, TransitionError};
 
 impl AsynchronousSystem<'_> {
@@ -109,10 +110,13 @@ impl AsynchronousSystem<'_> {
         if candidates.eq(messages) {
             return AffectedMessages::All;
         }
-        let mut facts: Vec<LocatedFact> =
-            messages.iter().map(|message| self.located(message.to, message.fact)).collect();
-        facts.sort();
-        AffectedMessages::Only(facts)
+        AffectedMessages::Only(
+            messages
+                .iter()
+                .map(|message| self.located(message.to, message.fact))
+                .sorted()
+                .collect(),
+        )
     }
 
     pub(super) fn located(&self, node: NodeId, fact: FactId) -> LocatedFact {

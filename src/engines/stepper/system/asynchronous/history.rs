@@ -157,7 +157,7 @@ impl AsynchronousSystem<'_> {
 
         let step_facts = self.steps.observed_set(recorded);
         let may_match = |atom: &Atom| {
-            let is_global = self.program.relation(atom.relation).observer;
+            let is_global = self.program.is_observer(atom.relation);
             is_global
                 || step_facts.iter().any(|&fact| self.steps.relation_of(fact) == atom.relation)
         };

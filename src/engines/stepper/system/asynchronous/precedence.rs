@@ -26,7 +26,7 @@ use crate::system::network::deliveries::BufferDelivery;
 use crate::system::network::durations::TimerOrder;
 use crate::system::network::lanes::Lanes;
 use crate::system::network::traffic::TakenCopies;
-use dedalus::program::{Feature, Program, RelationId};
+use dedalus::program::{Feature, Program};
 use indexmap::IndexSet;
 use rustc_hash::FxBuildHasher;
 use search::system::TransitionChoice;
@@ -70,8 +70,8 @@ impl PrecedenceTable {
     /// Creates the table of a program, if it needs one.
     pub(super) fn new(program: &Program) -> Option<PrecedenceTable> {
         let all = IndexSet::from_iter([Precedence::initial(program)?]);
-        let relations = RelationId::range(program.relations.len());
-        let is_tracked = relations.map(|relation| program.has_precedence(relation)).collect();
+        let is_tracked =
+            program.relation_ids().map(|relation| program.has_precedence(relation)).collect();
         Some(PrecedenceTable { all, is_tracked })
     }
 

@@ -158,7 +158,7 @@ struct Profiler<'a> {
 
 impl<'a> Profiler<'a> {
     fn new(program: &Program, steps: &'a mut LocalSteps) -> Self {
-        let inductive_rules = program.rules.iter().filter(|rule| rule.kind == RuleKind::Inductive);
+        let inductive_rules = program.rules_of_kind(RuleKind::Inductive);
         Profiler {
             steps,
             carried_relations: inductive_rules.map(|rule| rule.head.relation).collect(),

@@ -37,7 +37,7 @@ pub(super) struct ContradictionMemo {
 pub(super) fn every_snapshot_matters(program: &Program) -> bool {
     program.has(Feature::GlobalNever)
         || program.has(Feature::History)
-        || program.observers.iter().any(|rule| rule.can_err)
+        || program.can_observers_err()
 }
 
 impl AsynchronousSystem<'_> {

@@ -213,7 +213,7 @@ impl AsynchronousSystem<'_> {
         let mut violated = Vec::new();
         for (index, property) in (0..).zip(&self.program.properties) {
             let is_local_invariant = property.kind == PropertyKind::Never
-                && !self.program.relation(property.relation).observer;
+                && !self.program.is_observer(property.relation);
             if is_local_invariant && has_fact(property.relation) {
                 violated.push(index);
             }

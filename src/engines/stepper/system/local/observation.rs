@@ -52,12 +52,8 @@ impl ObservedRelations {
     /// Returns what a program observes, or `None` if it has no [global](Program::is_global)
     /// property.
     pub fn for_program(program: &Program) -> Option<Self> {
-        let mut shown: Vec<RelationId> = program
-            .properties
-            .iter()
-            .filter(|property| program.is_global(property))
-            .map(|property| property.relation)
-            .collect();
+        let mut shown: Vec<RelationId> =
+            program.global_properties().map(|property| property.relation).collect();
         if shown.is_empty() {
             return None;
         }

@@ -57,6 +57,7 @@ use super::traffic::BufferEntry;
 use crate::eval::store::FactId;
 use bytemuck::{Pod, Zeroable, cast_slice};
 use dedalus::program::{NodeId, SendKey};
+use itertools::Itertools;
 use rustc_hash::FxHashSet;
 use search::checkpoint::{CheckpointReader, CheckpointWriter};
 use search::system::{BufferId, CopyCount, OMEGA};
@@ -206,11 +207,7 @@ impl FifoBuffers {
 
     /// Returns the distinct facts in a buffer, sorted.
     pub(crate) fn facts(&self, buffer: BufferId) -> Vec<FactId> {
-        let mut facts: Vec<FactId> =
-            self.contents(buffer).iter().map(|message| message.fact).collect();
-        facts.sort_unstable();
-        facts.dedup();
-        facts
+        self.contents(buffer).iter().map(|message| message.fact).sorted_unstable().dedup().collect()
     }
 
     /// Returns an entry for each segment of a buffer, sorted by lane.

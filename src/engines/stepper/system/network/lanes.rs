@@ -29,9 +29,8 @@ pub struct Lanes {
 
 impl Lanes {
     pub(crate) fn new(program: &Program) -> Lanes {
-        let relations = RelationId::range(program.relations.len());
         let connections: Vec<Option<u32>> =
-            relations.map(|relation| program.connection(relation)).collect();
+            program.relation_ids().map(|relation| program.connection(relation)).collect();
         let connection_count = connections.iter().flatten().max().map_or(0, |last| last + 1);
         Lanes { node_count: program.nodes.len() as u32, connection_count, connections }
     }

@@ -133,7 +133,7 @@ impl Outline {
     }
 
     pub(super) fn is_observer(&self, atom: &Atom) -> bool {
-        self.test(atom.relation, |program, id| program.relation(id).observer)
+        self.test(atom.relation, |program, id| program.is_observer(id))
     }
 
     pub(super) fn is_history(&self, atom: &Atom) -> bool {
@@ -141,7 +141,7 @@ impl Outline {
     }
 
     pub(super) fn is_unlocated(&self, atom: &Atom) -> bool {
-        self.test(atom.relation, |program, id| program.environment.unlocated.contains(&id))
+        self.test(atom.relation, |program, id| program.is_unlocated(id))
     }
 
     pub(super) fn is_crashed(&self, atom: &Atom) -> bool {

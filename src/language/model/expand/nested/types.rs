@@ -29,7 +29,7 @@ use crate::tree::{Clause, Tree, positive_atoms};
 use dedalus::diagnostic::{Diagnostic, any_fatal, codes};
 use dedalus::function::Function;
 use dedalus::lattice::Lattice;
-use dedalus::program::{Atom, Comparator, Condition, Expr, Program, Rule, Term, VariableId};
+use dedalus::program::{Atom, Condition, Expr, Program, Rule, Term, VariableId};
 use dedalus::source::Span;
 use itertools::Itertools;
 use std::collections::{BTreeMap, BTreeSet};
@@ -274,14 +274,14 @@ fn operations(rule: &Rule) -> Vec<Operation<'_>> {
     let mut operations = Vec::new();
     for condition in &rule.conditions {
         if let Condition::Compare { comparator, left, right, .. } = condition
-            && !matches!(comparator, Comparator::Eq | Comparator::Ne)
+            && comparator.is_ordering()
         {
             operations.push(Operation { operands: vec![left, right], is_ordering: true });
         }
     }
 
     // Lowering has turned each comparison in a partial order into `Above`.
-    for expr in rule.exprs().flat_map(Expr::subexpressions) {
+    for expr in rule.subexpressions() {
         let Expr::Apply(function, operands) = expr else { continue };
         let is_ordering = matches!(function, Function::Above(_));
         if is_ordering

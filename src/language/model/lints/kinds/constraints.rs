@@ -11,8 +11,8 @@ use rustc_hash::{FxHashMap, FxHashSet};
 use std::collections::BTreeMap;
 use syntax::allow::is_allowed;
 use syntax::ast::{
-    Aggregate, Argument, Atom, BinaryOperator, Comparator, Declaration, Expr, ExprKind, Function,
-    HintLiteral, Item, ItemKind, Literal, LiteralKind, Name, Shorthand, TermKind, Time,
+    Aggregate, Argument, Atom, BinaryOperator, Declaration, Expr, ExprKind, Function, HintLiteral,
+    Item, ItemKind, Literal, LiteralKind, Name, Shorthand, TermKind, Time,
 };
 use syntax::unknowns::is_stand_in;
 use syntax::visit::read::{self, Visitor};
@@ -245,7 +245,7 @@ impl<'a> ConstraintWriter<'a> {
                     if is_constant(left) && is_constant(right) => {}
                 LiteralKind::Comparison(left, comparator, right) => {
                     let slot = self.common([left, right], *span);
-                    if !matches!(comparator, Comparator::Eq | Comparator::Ne) {
+                    if comparator.is_ordering() {
                         self.orderings.push((slot, *span));
                         self.forbid_placeholders([left.span, right.span]);
                     }

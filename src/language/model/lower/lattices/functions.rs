@@ -23,7 +23,7 @@ pub(crate) fn check_clause(
     diagnostics: &mut Vec<Diagnostic>,
 ) {
     let mut checker = Checker::new(clause, diagnostics);
-    for (term, lattice) in parameters(clause).zip(parameter_types) {
+    for (term, lattice) in clause.positive_terms().zip(parameter_types) {
         if let Term::Variable(variable) = term {
             checker.types[*variable].lattice = lattice.clone();
         }
@@ -55,7 +55,7 @@ pub(crate) fn keeps_promise(clause: &Rule, function: &UserFunction) -> bool {
     let mut diagnostics = Vec::new();
     let mut checker = Checker::new(&clause, &mut diagnostics);
     let mut growing = Vec::new();
-    for (term, lattice) in parameters(&clause).zip(&function.parameters) {
+    for (term, lattice) in clause.positive_terms().zip(&function.parameters) {
         if let (Term::Variable(variable), Some(lattice)) = (term, lattice) {
             checker.types[*variable] = ValueType { lattice: Some(lattice.clone()), grows: true };
             growing.push((*variable, lattice));
@@ -83,10 +83,6 @@ pub(crate) fn keeps_promise(clause: &Rule, function: &UserFunction) -> bool {
             .all(|&(parameter, lattice)| is_morphism_in(result, parameter, lattice, &lookups))
 }
 
-fn parameters(clause: &Rule) -> impl Iterator<Item = &Term> {
-    clause.positive.iter().flat_map(|atom| &atom.terms)
-}
-
 /// `value == at(map, k)` for a constant key.
 struct Lookup {
     map: VariableId,
@@ -106,7 +102,7 @@ fn as_lookup(condition: &Condition) -> Option<Lookup> {
 
 /// Returns whether the laws are proved for the types of a function, and for all that it calls.
 fn uses_only_proved(clause: &Rule, function: &UserFunction) -> bool {
-    let calls_are_proved = clause.exprs().flat_map(Expr::subexpressions).all(|part| match part {
+    let calls_are_proved = clause.subexpressions().all(|part| match part {
         Expr::Apply(Function::UserDefined(callee), _) => callee.definition.proved.get().is_some(),
         _ => true,
     });

@@ -164,7 +164,7 @@ fn cells(program: &TestedProgram) -> [String; COLUMNS.len()] {
     let number = |count: Option<usize>| count.map_or("-".to_string(), |count| count.to_string());
     let result = if program.result == TestResult::None { "-" } else { program.result.name() };
     [
-        escape::line(&program.file).to_string(),
+        escape::line(&program.file),
         result.to_string(),
         program.class.unwrap_or("-").to_string(),
         program.verdict.map_or("-", ProgramVerdict::name).to_string(),

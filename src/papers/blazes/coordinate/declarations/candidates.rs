@@ -64,8 +64,7 @@ impl Candidates {
             all.insert(Guarantee::Shorter(short.clone(), long.clone()));
         }
         // `timely` excludes no finite run, so it cannot help an invariant.
-        let judges_fair_runs = program.asks_for_confluence()
-            || program.properties.iter().any(|property| property.kind.is_eventual());
+        let judges_fair_runs = program.asks_for_confluence() || program.has(Feature::Finally);
         if !timers.is_empty() && judges_fair_runs {
             all.insert(Guarantee::Timely);
         }
@@ -212,13 +211,13 @@ fn has_timer_between(short: &str, long: &str, selection: &Guarantees) -> bool {
 
 /// Iterates over the relations that the user can name, and that a restart loses or resets.
 fn state_relations(program: &Program) -> impl Iterator<Item = RelationId> {
-    let inductive = program.rules.iter().filter(|rule| rule.kind == RuleKind::Inductive);
+    let inductive = program.rules_of_kind(RuleKind::Inductive);
     let reset = program.node_ids().flat_map(|node| program.boot_facts(node));
 
     // With unknown inputs, a fact with a body may exist for some values only.
     let heads = inductive.chain(&program.premises.initial).map(|rule| rule.head.relation);
     let relations = heads.chain(reset.map(|fact| fact.relation));
-    relations.filter(|&id| !program.is_helper(id) && !program.relation(id).is_edb())
+    relations.filter(|&id| !program.is_helper(id) && !program.is_edb(id))
 }
 
 /// The nodes of a role run the same code, so `serial` is for all of them or none.

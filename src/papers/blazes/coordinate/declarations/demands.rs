@@ -16,7 +16,7 @@
 
 use super::candidates::{Candidates, Demand};
 use dedalus::program::guarantee::{Guarantee, Guarantees, causal_messages};
-use dedalus::program::{Fact, Fault, LocatedFact, NodeId, Program, RelationId};
+use dedalus::program::{Fact, LocatedFact, NodeId, Program, RelationId};
 use dedalus::schedule::{Delivered, Schedule, ScheduledStep};
 use itertools::Itertools;
 use questions::series::Counterexample;
@@ -237,7 +237,7 @@ impl<'a> Replayer<'a> {
         for run in self.counterexample.runs.schedules() {
             simulation.reset();
             for step in run.steps() {
-                if step.faults.contains(&Fault::Restart) {
+                if step.restarts() {
                     effects.affected.extend(affected_by_restart(&mut simulation, step)?);
                 }
                 let sent = simulation.deliver(step).ok()?.sent.into_iter();

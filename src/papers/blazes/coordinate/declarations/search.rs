@@ -8,8 +8,8 @@ use super::{
 };
 use crate::coordinate::aim::{has_all, print_model};
 use dedalus::diagnostic::{Diagnostic, codes};
+use dedalus::program::Program;
 use dedalus::program::guarantee::{Guarantee, Guarantees, causal_messages};
-use dedalus::program::{Program, RelationId};
 use dedalus::source::Span;
 use itertools::Itertools;
 use model::Model;
@@ -324,7 +324,7 @@ impl DeclarationSearch<'_, '_> {
             _ => true,
         };
 
-        let all = || RelationId::range(program.relations.len());
+        let all = || program.relation_ids();
         let is_needed =
             program.cone_of_influence(all().filter(|&id| is_subject(id) || is_ordered(id)));
         all().filter(|&id| is_needed[id]).map(|id| program.relation(id).name.clone()).collect()

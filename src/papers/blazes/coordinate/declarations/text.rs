@@ -98,7 +98,7 @@ fn reconnected_messages(plan: &DeclarationPlan) -> BTreeSet<&str> {
 fn declarations_for(options: &ResolveOptions, program: &Program) -> Vec<String> {
     let mut lines = Vec::new();
     if options.nodes.is_some() {
-        let nodes = questions::json::nodes(program);
+        let nodes = program.node_names();
         lines.push(format!("nodes {};", nodes.join(", ")));
     }
     if let Some(outputs) = &options.outputs {

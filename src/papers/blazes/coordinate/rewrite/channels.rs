@@ -17,6 +17,7 @@
 
 use super::specification::Specification;
 use classifier::{Dependencies, Sign};
+use dedalus::graph::reachable;
 use dedalus::program::{InitialFact, Program, RelationId, RelationKind, RuleId, RuleKind, When};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -130,19 +131,12 @@ impl ChannelGraph {
     /// Returns the indexes of the channels that must be sealed so that `points` can wait. This
     /// includes the channels for which other channels wait.
     pub(crate) fn awaited_by(&self, points: &BTreeSet<usize>) -> BTreeSet<usize> {
-        let mut stack: Vec<usize> =
-            points.iter().flat_map(|&point| self.points[point].awaits().channels).collect();
-        let mut needed = BTreeSet::new();
-        while let Some(channel) = stack.pop() {
-            if needed.insert(channel) {
-                let channel = &self.channels[channel];
-                stack.extend(&channel.awaits.channels);
-                if let Some(group) = channel.group {
-                    stack.extend(&self.groups[group].channels);
-                }
-            }
-        }
-        needed
+        let awaited = points.iter().flat_map(|&point| self.points[point].awaits().channels);
+        reachable(awaited, |channel| {
+            let channel = &self.channels[channel];
+            let grouped = channel.group.iter().flat_map(|&group| &self.groups[group].channels);
+            channel.awaits.channels.iter().chain(grouped).copied()
+        })
     }
 
     /// Returns whether the channel can be complete only after the events of its senders are over.
@@ -185,30 +179,20 @@ fn awaits_by_relation(program: &Program, channel_of_rule: &BTreeMap<RuleId, usiz
         rules_by_head[rule.head.relation].push(id);
     }
 
+    let local_reads = |relation: RelationId| {
+        let local = rules_by_head[relation].iter().filter(|id| !channel_of_rule.contains_key(id));
+        local.flat_map(|&id| program.rules[id].reads())
+    };
     let search_backward = |start: RelationId| {
         let mut awaits = Awaits::default();
-        let mut seen = vec![false; program.relations.len()];
-        let mut stack = vec![start];
-        while let Some(relation) = stack.pop() {
-            if seen[relation] {
-                continue;
-            }
-            seen[relation] = true;
-
-            if is_event[relation] {
-                awaits.events = true;
-            }
-            for &id in &rules_by_head[relation] {
-                if let Some(&channel) = channel_of_rule.get(&id) {
-                    awaits.channels.insert(channel);
-                } else {
-                    stack.extend(program.rules[id].reads());
-                }
-            }
+        for relation in reachable([start], local_reads) {
+            awaits.events |= is_event[relation];
+            let rules = rules_by_head[relation].iter();
+            awaits.channels.extend(rules.filter_map(|id| channel_of_rule.get(id)));
         }
         awaits
     };
-    (0..program.relations.len() as u32).map(RelationId).map(search_backward).collect()
+    program.relation_ids().map(search_backward).collect()
 }
 
 /// Groups the channels on cycles by their strongly connected component. Each member then awaits

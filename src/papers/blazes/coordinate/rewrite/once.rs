@@ -46,7 +46,7 @@ impl OnceRules {
     /// then decides which values are merged.
     fn of(program: &Program, sending: RuleId) -> Option<OnceRules> {
         let rule = &program.rules[sending];
-        if !program.sends_once(rule) || program.relation(rule.head.relation).lattice.is_some() {
+        if !program.sends_once(rule) || program.merges(rule.head.relation) {
             return None;
         }
 

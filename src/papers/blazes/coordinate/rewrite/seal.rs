@@ -54,10 +54,7 @@ use crate::coordinate::rewrite::plan::{SealMethod, Sealing};
 use crate::coordinate::rewrite::writer::{CoordinationWriter, column_variables};
 use crate::coordinate::rewrite::{order, vote};
 use classifier::persistence;
-use dedalus::program::{
-    Expr, HeadTerm, NegatedTerm, Program, Relation, RelationId, Rule, RuleId, RuleKind, Term,
-    VariableId,
-};
+use dedalus::program::{Expr, NegatedTerm, Program, Relation, RelationId, Rule, RuleId, Term};
 use itertools::Itertools;
 use questions::rewrite::{NOWHERE, retain_items};
 use std::collections::{BTreeMap, BTreeSet};
@@ -169,8 +166,8 @@ impl Guards {
 pub(crate) fn transient_inputs(program: &Program) -> Vec<RelationId> {
     let is_persisted = persistence::guarded(program);
     let mut is_input = given_as_events(program);
-    for rule in program.rules.iter().filter(|rule| rule.kind == RuleKind::Async) {
-        is_input[rule.head.relation] = true;
+    for relation in program.async_heads() {
+        is_input[relation] = true;
     }
     (0..program.relations.len())
         .filter(|&index| is_input[index] && !is_persisted[index])
@@ -362,7 +359,7 @@ pub fn named_sender(program: &Program, channels: &ChannelGraph, point: usize) ->
         for atom in rule.positive.iter().filter(|atom| atom.relation == *relation) {
             let sender = atom.terms[column];
             let groups_by_sender =
-                matches!(sender, Term::Variable(variable) if head_column(rule, variable).is_some());
+                sender.variable().is_some_and(|it| rule.head.column_of(it).is_some());
             if !groups_by_sender {
                 return None;
             }
@@ -386,7 +383,7 @@ fn sender_column(
         return None;
     }
 
-    let has_given_facts = program.facts.iter().any(|fact| fact.fact.relation == relation);
+    let has_given_facts = program.facts_of(relation).next().is_some();
     let has_other_rules = RuleId::enumerate(&program.rules).any(|(id, rule)| {
         rule.head.relation == relation && id != channel.rule && !rule.is_exact_persistence()
     });
@@ -396,15 +393,7 @@ fn sender_column(
 
     let sending_rule = &program.rules[channel.rule];
     let Some(Term::Variable(sender)) = sending_rule.location else { return None };
-    head_column(sending_rule, sender)
-}
-
-/// Returns the first column of the head that is just this variable.
-fn head_column(rule: &Rule, variable: VariableId) -> Option<usize> {
-    rule.head
-        .terms
-        .iter()
-        .position(|term| matches!(term, HeadTerm::Expr(Expr::Variable(id)) if *id == variable))
+    sending_rule.head.column_of(sender)
 }
 
 /// Returns a term as the text of the rule writes it. Returns `None` for a variable without a name.

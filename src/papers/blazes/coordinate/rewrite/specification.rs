@@ -29,15 +29,13 @@ impl Specification {
             return Specification { is_protocol: vec![true; program.relations.len()] };
         }
 
-        let sends = program.rules.iter().filter(|rule| rule.kind == RuleKind::Async);
-        let mut effects = Vec::from_iter(sends.map(|rule| rule.head.relation));
+        let mut effects = Vec::from_iter(program.async_heads());
         effects.extend(&program.choices);
         if program.outputs_declared {
             effects.extend(&program.outputs);
         } else if program.asks_for_confluence() {
             // Every relation is an output by default, even the helper of a lemma.
-            let is_read = program
-                .cone_of_influence(program.properties.iter().map(|property| property.relation));
+            let is_read = program.cone_of_influence(program.property_relations());
             effects.extend(program.outputs.iter().filter(|&&output| !is_read[output]));
         }
         effects.retain(|&id| program.properties.iter().all(|property| property.relation != id));
@@ -155,11 +153,8 @@ fn only_copies_input(program: &Program, rule: &Rule, changes: &[Change]) -> bool
         let Ok(input) = rule.reads().filter(|&read| !is_static[read]).exactly_one() else {
             return false;
         };
-        let writers =
-            || program.rules_and_observers().filter(|writer| writer.head.relation == input);
-        if program.relation(input).lattice.is_some()
-            || writers().any(|writer| writer.kind != RuleKind::Async)
-        {
+        let writers = || program.rules_deriving(input);
+        if program.merges(input) || writers().any(|writer| writer.kind != RuleKind::Async) {
             return false;
         }
         if visited.insert(input) {

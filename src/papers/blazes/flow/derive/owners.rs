@@ -146,7 +146,7 @@ impl Ownership {
             return program.outputs.iter().copied().collect();
         }
 
-        let mut unread: BTreeSet<_> = (0..program.relations.len() as u32).map(RelationId).collect();
+        let mut unread: BTreeSet<_> = program.relation_ids().collect();
         for rule in &program.rules {
             for relation in rule.reads().filter(|&relation| relation != rule.head.relation) {
                 unread.remove(&relation);

@@ -40,8 +40,7 @@ use classifier::polarity::Granted;
 use classifier::recurrence::Recurrence;
 use classifier::{Analysis, Polarity, PolarityFlags};
 use dedalus::program::{
-    Expr, HeadTerm, NegatedTerm, Program, RelationId, Rule, RuleId, RuleKind, Term, VariableId,
-    When,
+    Expr, NegatedTerm, Program, RelationId, Rule, RuleId, RuleKind, Term, VariableId, When,
 };
 use dedalus::source::Span;
 use itertools::Itertools;
@@ -129,12 +128,9 @@ impl RaceAnalysis {
 
     /// Returns the literals of a rule whose relations change.
     pub(crate) fn changing_literals(&self, rule: &Rule) -> Vec<RelationRead> {
-        let positive = rule.positive.iter().map(|atom| (atom.relation, atom.span));
-        let negative = rule.negative.iter().map(|atom| (atom.relation, atom.span));
-        positive
-            .chain(negative)
+        rule.atoms()
             .enumerate()
-            .map(|(index, (relation, span))| RelationRead { relation, index, span })
+            .map(|(index, atom)| RelationRead { relation: atom.relation, index, span: atom.span })
             .filter(|literal| !self.polarity.flags(literal.relation).is_constant())
             .collect()
     }
@@ -165,7 +161,7 @@ impl RaceAnalysis {
         // A rule that handles each momentary fact on its own does not care when it arrives.
         if let [literal] = changing.as_slice()
             && !is_nonmonotonic(literal)
-            && program.relation(literal.relation).lattice.is_none()
+            && !program.merges(literal.relation)
         {
             return Vec::new();
         }
@@ -194,12 +190,7 @@ fn gate_columns(program: &Program, rule: &Rule, literal: &RelationRead) -> BTree
 fn fixed_columns(rule: &Rule, literal: &RelationRead) -> BTreeSet<usize> {
     // An aggregate ranges over all variables except those by which it groups.
     let is_aggregated = rule.head.is_aggregated();
-    let mut group_by = BTreeSet::new();
-    for term in &rule.head.terms {
-        if let HeadTerm::Expr(Expr::Variable(variable)) = term {
-            group_by.insert(*variable);
-        }
-    }
+    let group_by = BTreeSet::from_iter(rule.head.exprs().filter_map(Expr::variable));
     let is_fixed_variable = |variable: &VariableId| !is_aggregated || group_by.contains(variable);
 
     if let Some(atom) = rule.positive.get(literal.index) {
@@ -230,9 +221,9 @@ fn find_states(program: &Program, polarity: &Polarity) -> Vec<bool> {
     };
 
     // Start with all relations but the events and those with facts for a particular step.
-    let mut is_state: Vec<bool> = (0..program.relations.len() as u32)
-        .map(RelationId)
-        .map(|relation| never_shrinks(relation) || !program.relation(relation).is_edb())
+    let mut is_state: Vec<bool> = program
+        .relation_ids()
+        .map(|relation| never_shrinks(relation) || !program.is_edb(relation))
         .collect();
     for given in &program.facts {
         if given.when != When::Always && !never_shrinks(given.fact.relation) {

@@ -21,8 +21,8 @@
 
 use crate::flow::derive::owners::Ownership;
 use dedalus::program::{
-    Atom, Condition, Destination, Expr, HeadTerm, NodeId, Program, RelationId, Rule, RuleKind,
-    Term, VariableId,
+    Atom, Destination, Expr, HeadTerm, NodeId, Program, RelationId, Rule, RuleKind, Term,
+    VariableId,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -195,11 +195,7 @@ impl<'a> NodePlacement<'a> {
     /// Returns whether a rule may send the same message to several addressees.
     fn may_multicast(&self, rule: &Rule, address: &Expr) -> bool {
         let &Expr::Variable(addressee) = address else { return true };
-        let is_in_payload = rule
-            .head
-            .terms
-            .iter()
-            .any(|term| matches!(term, HeadTerm::Expr(Expr::Variable(id)) if *id == addressee));
+        let is_in_payload = rule.head.column_of(addressee).is_some();
         let is_sender = rule.location == Some(Term::Variable(addressee));
         // Either each addressee gets a different fact, or the sender is the only addressee.
         if is_in_payload || is_sender {
@@ -217,11 +213,8 @@ impl<'a> NodePlacement<'a> {
             return false;
         }
 
-        let is_computed = rule.conditions.iter().any(|condition| match condition {
-            Condition::Bind { variable, .. } => *variable == addressee,
-            _ => false,
-        });
-        is_computed || binding_atoms.iter().all(|atom| self.has_several_addressees(atom, addressee))
+        rule.assigns(addressee)
+            || binding_atoms.iter().all(|atom| self.has_several_addressees(atom, addressee))
     }
 
     /// Returns whether the constant relation of `atom` may have two facts at one node that differ
@@ -235,8 +228,7 @@ impl<'a> NodePlacement<'a> {
 
         let is_address = |column: usize| atom.terms[column] == Term::Variable(addressee);
         let mut address_by_data = BTreeMap::new();
-        for given in self.program.facts.iter().filter(|given| given.fact.relation == atom.relation)
-        {
+        for given in self.program.facts_of(atom.relation) {
             let values = given.fact.values.iter().copied().enumerate();
             let (address, data): (Vec<_>, Vec<_>) =
                 values.partition(|&(column, _)| is_address(column));

@@ -121,15 +121,15 @@ fn run_object(program: &Program, difference: &ContentsDifference, index: usize) 
     CarryingObject {
         holds: index == 0,
         schedule: difference.schedules[index].show(program),
-        stem: stem.iter().map(|step| StepObject::new(program, step)).collect(),
-        cycle: cycle.iter().map(|step| StepObject::new(program, step)).collect(),
+        stem: StepObject::list(program, stem),
+        cycle: StepObject::list(program, cycle),
     }
 }
 
 fn carried_object(program: &Program, difference: &ContentsDifference) -> CarriedObject {
     let [first, second] = &difference.schedules;
     CarriedObject {
-        fact: program.show_fact(difference.fact.node, &difference.fact.fact),
+        fact: difference.fact.show(program),
         claim: match difference.claim {
             ContentsComparison::Carried => ContentsClaim::Carried,
             ContentsComparison::Ultimate => ContentsClaim::Ultimate,
@@ -144,7 +144,7 @@ fn apart_object(program: &Program, pair: &ReplicaMismatch) -> ApartObject {
         run: pair.run,
         one: program.show_node(pair.replica),
         other: program.show_node(pair.peer),
-        answers: pair.extra_output.as_ref().map(|fact| program.show_fact(fact.node, &fact.fact)),
+        answers: pair.extra_output.as_ref().map(|fact| fact.show(program)),
         keeps: pair.extra_state.as_ref().map(|fact| program.show_fact(pair.replica, fact)),
     }
 }

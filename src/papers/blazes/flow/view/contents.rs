@@ -133,7 +133,7 @@ fn describe_difference(
     difference: &ContentsDifference,
     [first, second]: [usize; 2],
 ) -> String {
-    let fact = program.show_fact(difference.fact.node, &difference.fact.fact);
+    let fact = difference.fact.show(program);
     let refuted = if label.is_anomaly() { "" } else { ": the label is wrong" };
     let detail = match difference.claim {
         ContentsComparison::Carried => {
@@ -153,7 +153,7 @@ fn traces_part<'a>(
     difference: &'a ContentsDifference,
     [first, second]: [usize; 2],
 ) -> DocumentPart<'a> {
-    let fact = program.show_fact(difference.fact.node, &difference.fact.fact);
+    let fact = difference.fact.show(program);
     let titles = match difference.claim {
         ContentsComparison::Carried => [
             format!("Run {first} (A): {fact} is carried"),
@@ -208,7 +208,7 @@ fn describe_pair(program: &Program, pair: &ReplicaMismatch) -> String {
 
     let mut clauses = Vec::new();
     if let Some(output) = &pair.extra_output {
-        let fact = program.show_fact(output.node, &output.fact);
+        let fact = output.show(program);
         clauses.push(format!("replica {replica} sends {fact}, but replica {peer} never does"));
     }
     if let Some(fact) = &pair.extra_state {

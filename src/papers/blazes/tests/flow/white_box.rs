@@ -111,7 +111,7 @@ fn check_runs(white: &WhiteBox, difference: &ContentsDifference) {
                 .any(|record| record.node == fact.node && record.derived.contains(&fact.fact)),
         }
     });
-    assert_eq!(carried, [true, false], "{}", white.program.show_fact(fact.node, &fact.fact));
+    assert_eq!(carried, [true, false], "{}", fact.show(&white.program));
 }
 
 #[test]

@@ -155,7 +155,7 @@ impl LogSystem<'_> {
         let mut facts = Vec::new();
         for (&name, node) in self.program.nodes.iter().zip(&state.nodes) {
             if node.has_crashed {
-                facts.push(Fact { relation, values: [name].into() });
+                facts.push(Fact::unary(relation, name));
             }
         }
         self.store.set_of(&facts)
@@ -170,7 +170,7 @@ impl LogSystem<'_> {
 
         self.observers.evaluate(&mut self.store, &snapshot)?;
         let is_violated =
-            |never| self.program.relation(never).observer && self.observers.has_facts(never);
+            |never| self.program.is_observer(never) && self.observers.has_facts(never);
         Ok(self.program.never_relations().any(is_violated))
     }
 }

@@ -118,8 +118,8 @@ enum Role {
 /// Returns what must happen for a `never`, `finally` or `finally never` to be put to the test.
 pub(super) fn of_property(subject: &Subject<'_>, property: &Property) -> Needs {
     let program = subject.program;
-    let invariants = program.properties.iter().filter(|it| it.kind == PropertyKind::Never);
-    let declared = program.properties.iter().filter(|it| it.promise.is_none());
+    let invariants = program.invariants();
+    let declared = program.stated_properties();
     let mut finder = NeedFinder {
         subject,
         program,
@@ -160,9 +160,8 @@ fn is_consistency_model(program: &Program, property: &Property) -> bool {
 
 /// Returns a rule whose body is true if a relation has any fact.
 pub(super) fn any_fact_probe(program: &Program, relation: RelationId, span: Span) -> Rule {
-    let columns =
-        program.relation(relation).arity + usize::from(program.relation(relation).observer);
-    let exact = program.relation(relation).lattice.is_some();
+    let columns = program.relation(relation).arity + usize::from(program.is_observer(relation));
+    let exact = program.merges(relation);
     let atom = Atom { relation, terms: vec![Term::Anonymous; columns], time: None, exact, span };
     Rule { positive: vec![atom], ..Rule::without_body(relation, Vec::new(), span) }
 }
@@ -197,7 +196,7 @@ impl NeedFinder<'_> {
             RuleKind::Async => false,
         };
         let mut rules = Vec::from_iter(program.rules_deriving(id));
-        let has_facts = program.given_in_any_instance().any(|(relation, _)| relation == id);
+        let has_facts = program.is_given_in_any_instance(id);
         if rules.is_empty() || has_facts || !rules.iter().all(is_part_of_property) {
             return if role == Role::Forbidden { NOTHING } else { self.any_fact(id, span) };
         }
@@ -356,10 +355,7 @@ impl NeedFinder<'_> {
     /// Iterates over the columns of an atom, with the constants of those that have one.
     fn constants(&self, atom: &Atom) -> impl Iterator<Item = Option<Value>> {
         let arity = self.program.relation(self.program.original(atom.relation)).arity;
-        atom.terms[atom.terms.len() - arity..].iter().map(|term| match *term {
-            Term::Constant(value) => Some(value),
-            Term::Variable(_) | Term::Anonymous => None,
-        })
+        atom.terms[atom.terms.len() - arity..].iter().map(|term| term.constant())
     }
 
     /// Like [`Self::premise`], but a view counts as the bodies of its rules, so that giving a name
@@ -500,7 +496,7 @@ impl NeedFinder<'_> {
         // A value that merges matches more than the exact one for which a probe would look.
         if rule.origin.is_ready_made
             || self.subject.depth == Depth::Relations
-            || self.program.relation(id).lattice.is_some()
+            || self.program.merges(id)
         {
             return self.any_fact(id, atom.span);
         }
@@ -520,7 +516,7 @@ impl NeedFinder<'_> {
 
     fn add(&mut self, antecedent: Antecedent) -> Need {
         let id = antecedent.relation;
-        let is_view = self.program.relation(id).observer
+        let is_view = self.program.is_observer(id)
             && !self.program.is_history(id)
             && !self.program.is_built_in(id);
         if is_view && self.hides_crashed_nodes {

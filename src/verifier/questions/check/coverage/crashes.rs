@@ -14,8 +14,8 @@ use super::Subject;
 use dedalus::program::environment::NOWHERE;
 use dedalus::program::placement::possible_locations;
 use dedalus::program::{
-    Atom, Expr, FaultLimits, Head, HeadTerm, NegatedTerm, Program, Property, PropertyKind,
-    Relation, RelationId, Rule, RuleKind, Term, VariableId,
+    Atom, FaultLimits, Head, HeadTerm, Program, Property, PropertyKind, Relation, RelationId, Rule,
+    RuleKind, Term, VariableId,
 };
 use dedalus::source::Span;
 use itertools::Itertools;
@@ -103,7 +103,7 @@ fn node_atoms<'p>(program: &'p Program, property: &Property) -> (Vec<NodeAtom<'p
             rules.push(rule);
             for (relation, location, is_negated, span) in located_atoms(rule) {
                 let is_premise = absence_helps != is_negated;
-                if program.relation(relation).observer {
+                if program.is_observer(relation) {
                     worklist.push((relation, is_premise));
                 } else if !is_static[relation] || is_negated {
                     atoms.push(NodeAtom {
@@ -126,14 +126,8 @@ fn node_atoms<'p>(program: &'p Program, property: &Property) -> (Vec<NodeAtom<'p
 fn located_atoms(rule: &Rule) -> impl Iterator<Item = (RelationId, Term, bool, Span)> {
     let positive =
         rule.positive.iter().map(|atom| (atom.relation, atom.terms[0], false, atom.span));
-    let negative = rule.negative.iter().map(|atom| {
-        let location = match atom.terms[0] {
-            NegatedTerm::Expr(Expr::Variable(variable)) => Term::Variable(variable),
-            NegatedTerm::Expr(Expr::Constant(value)) => Term::Constant(value),
-            _ => Term::Anonymous,
-        };
-        (atom.relation, location, true, atom.span)
-    });
+    let negative =
+        rule.negative.iter().map(|atom| (atom.relation, atom.terms[0].to_term(), true, atom.span));
     positive.chain(negative)
 }
 
@@ -145,8 +139,7 @@ fn exposed_node(
     all_atoms: &[NodeAtom<'_>],
     rules: &[&Rule],
 ) -> Option<Term> {
-    let is_plain_state =
-        !program.is_event(atom.relation) && program.relation(atom.relation).lattice.is_none();
+    let is_plain_state = !program.is_event(atom.relation) && !program.merges(atom.relation);
     if !atom.is_premise || !is_plain_state {
         return None;
     }
@@ -159,9 +152,8 @@ fn exposed_node(
     let is_crashed = |relation| Some(relation) == program.environment.crashed;
     let Some(node) = node else {
         // A variable ranges over the running nodes, unless another atom gives it its values.
-        let is_at_node = |other: &Atom| {
-            !program.relation(other.relation).observer && other.terms[0] == atom.location
-        };
+        let is_at_node =
+            |other: &Atom| !program.is_observer(other.relation) && other.terms[0] == atom.location;
         let ranges_over_all = atom.is_negated
             && atom.location != Term::Anonymous
             && !atom.rule.positive.iter().any(is_at_node);
@@ -223,20 +215,16 @@ fn remembering(program: &Program, premise: RelationId, node: Term, span: Span) -
     variant.environment.unlocated.push(last);
 
     for rule in variant.observers.iter_mut().filter(|rule| rule.kind == RuleKind::Deductive) {
-        let positive = rule.positive.iter_mut().map(|atom| &mut atom.relation);
-        let negative = rule.negative.iter_mut().map(|atom| &mut atom.relation);
-        for relation in positive.chain(negative).filter(|relation| **relation == premise) {
+        for relation in rule.reads_mut().filter(|relation| **relation == premise) {
             *relation = remembered;
         }
     }
 
     let rule = |head, head_terms: Vec<Term>, body: Vec<(RelationId, Vec<Term>)>| {
-        let head_terms = head_terms.into_iter().map(|term| match term {
-            Term::Variable(variable) => HeadTerm::Expr(Expr::Variable(variable)),
-            Term::Constant(value) => HeadTerm::Expr(Expr::Constant(value)),
-            Term::Anonymous => unreachable!("internal error: `_` in a head"),
-        });
-        let atom = |(relation, terms)| Atom { relation, terms, time: None, exact: false, span };
+        let head_terms = head_terms
+            .into_iter()
+            .map(|term| HeadTerm::Expr(term.to_expr().expect("internal error: `_` in a head")));
+        let atom = |(relation, terms)| Atom::new(relation, terms, span);
         Rule {
             positive: body.into_iter().map(atom).collect(),
             variables: (0..=arity).map(|index| format!("_X{index}")).collect(),

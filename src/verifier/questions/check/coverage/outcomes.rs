@@ -191,15 +191,15 @@ pub(super) fn trivial_convergence(subject: &Subject<'_>, index: usize) -> Option
 
     let mut replicas = Vec::from_iter(program.node_ids());
     if let Some(role) = convergence.role.as_ref().and_then(|role| program.relation_named(role)) {
-        let members = program.facts.iter().filter(|given| given.fact.relation == role);
-        let members = members.filter_map(|given| program.node_of(*given.fact.values.first()?));
+        let members =
+            program.facts_of(role).filter_map(|given| program.node_of(*given.fact.values.first()?));
         replicas = members.unique().collect();
     }
     if subject.depth != Depth::Rules && replicas.len() == 1 {
         return untested("there is only one replica".to_string(), "add a second one".to_string());
     }
     if subject.depth == Depth::Runs
-        && !program.relation(relation).observer
+        && !program.is_observer(relation)
         && let Some(role) = &convergence.role
         && !replicas.is_empty()
         && !possible_locations(program, relation).iter().any(|node| replicas.contains(node))
@@ -217,7 +217,7 @@ pub(super) fn trivial_convergence(subject: &Subject<'_>, index: usize) -> Option
     let is_async = |rule: &Rule| rule.kind == RuleKind::Async;
     let while_idle =
         Recurrence::with_ending_rules(program, &subject.analysis.dependencies, is_async);
-    if program.relation(relation).observer || while_idle.is_recurrent(relation) {
+    if program.is_observer(relation) || while_idle.is_recurrent(relation) {
         return None;
     }
     let reason = format!(

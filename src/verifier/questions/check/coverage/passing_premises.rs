@@ -100,7 +100,7 @@ impl PremiseFinder<'_> {
     fn of_relation(&mut self, id: RelationId, span: Span) -> Option<PassingPremise> {
         let program = self.program;
         let id = program.original(id);
-        let is_observer = program.relation(id).observer;
+        let is_observer = program.is_observer(id);
         self.expansions += 1;
         if self.expansions > MAX_EXPANSIONS
             || program.is_built_in(id) && program.environment.restarted != Some(id)
@@ -111,7 +111,7 @@ impl PremiseFinder<'_> {
         }
 
         let rules = Vec::from_iter(program.rules_deriving(id));
-        let has_facts = program.given_in_any_instance().any(|(relation, _)| relation == id);
+        let has_facts = program.is_given_in_any_instance(id);
         let is_view = !has_facts && rules.iter().all(|rule| rule.kind == RuleKind::Deductive);
         if is_view
             && let Some(cause) = least_suspicious(rules.iter().map(|rule| self.of_rule(rule)))

@@ -101,7 +101,7 @@ fn observing(program: &Program, input: &InputRule) -> Program {
 
     let keep = |relation: RelationId| Rule {
         kind: RuleKind::Inductive,
-        positive: vec![Atom { relation, terms: Vec::new(), time: None, exact: false, span }],
+        positive: vec![Atom::new(relation, [], span)],
         ..Rule::without_body(relation, Vec::new(), span)
     };
     variant.rules.extend([keep(told), keep(ever)]);

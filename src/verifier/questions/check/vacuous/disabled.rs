@@ -52,7 +52,7 @@ impl ProgramChange<'_> {
         if self.case.program.has(Feature::Restarts) {
             // A recovery rule is dead if nothing is durable, but a good plan brings it to life.
             let on_disk = |program: &Program| Program {
-                durable: RelationId::range(program.relations.len()).collect(),
+                durable: program.relation_ids().collect(),
                 ..program.clone()
             };
             let variants = Vec::from_iter(self.before.iter().map(on_disk));
@@ -186,7 +186,7 @@ fn combined_relations(program: &Program, forbidden: RelationId) -> Vec<RelationI
         if !visited.insert((relation, is_combined)) {
             continue;
         }
-        if is_combined && !program.relation(relation).observer {
+        if is_combined && !program.is_observer(relation) {
             combined.push(relation);
             continue;
         }

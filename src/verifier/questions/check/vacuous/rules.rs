@@ -35,7 +35,7 @@ pub(crate) fn rules_not_forbidden_by<'p>(
 /// Returns the written rules that can change a relation that starts with given facts. Returns
 /// `None` if it has no such facts or rules, or if one of the rules is not meant to fire.
 pub(crate) fn initial_state_updates(program: &Program, id: RelationId) -> Option<Vec<&Rule>> {
-    if !program.given_in_any_instance().any(|(relation, _)| relation == id) {
+    if !program.is_given_in_any_instance(id) {
         return None;
     }
     let is_update = |rule: &&Rule| {
@@ -181,7 +181,7 @@ pub(crate) fn contributing_rules(program: &Program, goal: RelationId) -> Vec<&Ru
     let mut visited = BTreeSet::from([goal]);
     let mut rules = Vec::new();
     while let Some(relation) = queue.pop_front() {
-        for rule in program.rules_and_observers().filter(|rule| rule.head.relation == relation) {
+        for rule in program.rules_deriving(relation) {
             rules.push(rule);
             for atom in &rule.positive {
                 if visited.insert(atom.relation) {
@@ -209,7 +209,7 @@ pub(crate) fn isolate_atom(program: &Program, rule: &Rule, atom: &Atom) -> Rule 
     // Observer rules need snapshots, which make a search larger, so we turn them into rules of a
     // node where we can. With a merged (lattice) column we cannot: before the first step of a node,
     // observers may see a value that no step has.
-    if program.relation(rule.head.relation).observer {
+    if program.is_observer(rule.head.relation) {
         if relation.observer || is_merged {
             // A history rule is located at the node of its step, but no node evaluates this body.
             probe.location = None;

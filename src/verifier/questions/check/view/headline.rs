@@ -6,7 +6,6 @@ use crate::check::sizes::{self, SizeSweep};
 use crate::check::{CheckCase, properties_with_status};
 use crate::view::{self, advice, coverage, scope};
 use dedalus::program::{Promise, Property, PropertyKind};
-use itertools::Itertools;
 use render::document::Headline;
 use render::style::Tone;
 use render::words::{counted, listed};
@@ -60,7 +59,7 @@ fn confluence(case: &CheckCase<'_>) -> String {
     let choices_may_differ = answer.known.may_have_chosen_facts() || case.sizes.is_some();
     if choices_may_differ && !program.choices.is_empty() {
         let names: Vec<String> =
-            program.choices.iter().map(|&id| format!("`{}`", program.relation(id).name)).collect();
+            program.choices.iter().map(|&id| program.quote_relation(id)).collect();
         text += &format!("apart from the choice of {}, ", listed(&names, MAX_NAMES));
     }
 
@@ -186,7 +185,7 @@ fn on_this_instance(case: &CheckCase<'_>) -> String {
         if let Some(faulty) = &program.faults.nodes
             && !faulty.is_empty()
         {
-            let names = faulty.iter().map(|&node| program.show_node(node)).join(", ");
+            let names = program.show_nodes(faulty).join(", ");
             faults += &format!("; faulty: {names}");
         }
         parts.push(faults);

@@ -86,8 +86,7 @@ fn agreement_row(proof: &ProveCase<'_>) -> Option<LabeledRow> {
     if confluence.agreed.is_empty() || !confluence.reasons.is_empty() {
         return None;
     }
-    let names: Vec<String> =
-        confluence.agreed.iter().map(|&id| proof.program.relation(id).name.clone()).collect();
+    let names: Vec<String> = proof.program.relation_names(&confluence.agreed);
     Some(LabeledRow::new("because", format!("all runs agree on {}", listed(&names, MAX_NAMES))))
 }
 

@@ -7,6 +7,7 @@ use super::{FairRuns, Judge};
 use crate::knowledge::{DivergentRuns, Evidence, KnownStatus, RunEnding, UltimateModel};
 use dedalus::program::LocatedFact;
 use dedalus::schedule::Schedule;
+use itertools::Itertools;
 use search::system::{OutputNumber, SystemOutcomes as _};
 use search::ultimate::{FairRunAnalysis, UltimateModels};
 
@@ -85,9 +86,7 @@ impl Judge<'_> {
     }
 
     fn sorted_facts(&self, outputs: &[OutputNumber]) -> Vec<LocatedFact> {
-        let mut facts: Vec<_> = outputs.iter().map(|&output| self.system.output(output)).collect();
-        facts.sort();
-        facts
+        outputs.iter().map(|&output| self.system.output(output)).sorted().collect()
     }
 
     fn ultimate_model(&mut self, models: &UltimateModels, model: usize) -> UltimateModel {

@@ -82,7 +82,7 @@ impl Judge<'_> {
     }
 
     pub(super) fn finite_schedule(&mut self, path: &[(u32, TransitionChoice)]) -> Schedule {
-        Schedule { stem: self.scheduled_steps(path), cycle: Vec::new() }
+        Schedule::without_loop(self.scheduled_steps(path))
     }
 
     /// Converts a lasso to a schedule.

@@ -74,8 +74,7 @@ fn broken_role(original: &Program, program: &Program) -> Option<Diagnostic> {
 }
 
 fn members(program: &Program, role: RelationId) -> BTreeSet<Value> {
-    let facts = program.facts.iter().filter(|given| given.fact.relation == role);
-    facts.filter_map(|given| given.fact.values.first().copied()).collect()
+    program.facts_of(role).filter_map(|given| given.fact.values.first().copied()).collect()
 }
 
 fn is_read(program: &Program, role: RelationId) -> bool {
@@ -90,7 +89,7 @@ fn error(program: &Program, role: RelationId, message: String) -> Diagnostic {
 
 fn other_size(program: &Program, size: &RoleSize) -> Diagnostic {
     let name = &size.constant;
-    let roles = size.roles.iter().map(|&role| format!("`{}`", program.relation(role).name));
+    let roles = size.roles.iter().map(|&role| program.quote_relation(role));
     let roles = roles.format(" and ");
     let help = match size.in_instance(program) {
         Some(members) => format!("pass `--const {name}={members}`, or no value for `{name}`"),

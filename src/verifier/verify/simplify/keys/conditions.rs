@@ -158,12 +158,12 @@ fn poolable_relations(
     mutation: Option<ReductionBug>,
 ) -> Vec<bool> {
     let mut is_poolable = vec![true; program.relations.len()];
-    let is_observed = program.cone_of_influence(program.properties.iter().map(|it| it.relation));
+    let is_observed = program.cone_of_influence(program.property_relations());
     for rule in program.rules_and_observers().filter(|rule| rule.kind != RuleKind::Deductive) {
         let head = rule.head.relation;
         let is_passed_on = rule.kind == RuleKind::Inductive || program.is_message(head);
         plant_bug!(mutation, ReductionBug::KeysInputs, is_passed_on = true);
-        is_poolable[head] &= is_passed_on && !is_observed[head] && !program.relation(head).observer;
+        is_poolable[head] &= is_passed_on && !is_observed[head] && !program.is_observer(head);
     }
 
     for &output in &program.outputs {
@@ -200,7 +200,7 @@ impl<'p> KeyConditions<'p> {
             KeyedRule::new(rule, is_observer, may_fail && rule.can_err, mutation)
         });
 
-        let global = program.properties.iter().filter(|property| program.is_global(property));
+        let global = program.global_properties();
         let observed = program.observers.iter().flat_map(Rule::reads);
         let is_retractable = retractable_relations(program);
         let mut may_flicker = vec![false; program.relations.len()];

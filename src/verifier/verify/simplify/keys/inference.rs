@@ -6,7 +6,7 @@
 
 use super::conditions::{Division, KeyConditions, KeyedRule, Partition};
 use super::terms::{KeyPosition, Occurrence};
-use dedalus::program::{Program, RelationId, RuleKind};
+use dedalus::program::{Program, RelationId};
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
@@ -47,14 +47,12 @@ pub(super) fn promising_partitions(conditions: &KeyConditions<'_>) -> Vec<Partit
 
 /// Returns whether some message, timer or input has a key. Otherwise, each part has all schedules.
 fn divides_arrivals(program: &Program, partition: &Partition) -> bool {
-    let mut sending = program.rules.iter().filter(|rule| rule.kind == RuleKind::Async);
-    sending.any(|rule| matches!(partition[rule.head.relation], Division::Keyed(_)))
+    program.async_heads().any(|relation| matches!(partition[relation], Division::Keyed(_)))
 }
 
 /// Returns the relations that are kept, sent or offered.
 fn stateful_relations(program: &Program) -> BTreeSet<RelationId> {
-    let rules = program.rules.iter().filter(|rule| rule.kind != RuleKind::Deductive);
-    rules.map(|rule| rule.head.relation).collect()
+    program.temporal_rules().map(|rule| rule.head.relation).collect()
 }
 
 struct Inference<'c, 'p> {

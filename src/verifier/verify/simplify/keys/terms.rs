@@ -2,8 +2,8 @@
 
 use dedalus::function::Function;
 use dedalus::program::{
-    Atom, Comparator, Condition, Expr, Fact, Head, HeadTerm, NegatedAtom, NegatedTerm, Pattern,
-    RelationId, Term, Value, VariableId,
+    Atom, Comparator, Condition, Expr, Fact, Head, NegatedAtom, Pattern, RelationId, Value,
+    VariableId,
 };
 
 /// Where the facts of a relation have their key.
@@ -37,27 +37,17 @@ pub(super) struct Occurrence {
 /// In all three constructors, `skipped` is 1 if the first term is the location, and otherwise 0.
 impl Occurrence {
     pub(super) fn of_atom(atom: &Atom, skipped: usize) -> Self {
-        let columns = atom.terms.iter().skip(skipped).map(|&term| match term {
-            Term::Constant(value) => Some(Expr::Constant(value)),
-            Term::Variable(variable) => Some(Expr::Variable(variable)),
-            Term::Anonymous => None,
-        });
+        let columns = atom.terms.iter().skip(skipped).map(|term| term.to_expr());
         Occurrence { relation: atom.relation, columns: columns.collect() }
     }
 
     pub(super) fn of_negated_atom(atom: &NegatedAtom, skipped: usize) -> Self {
-        let columns = atom.terms.iter().skip(skipped).map(|term| match term {
-            NegatedTerm::Expr(expr) => Some(expr.clone()),
-            NegatedTerm::Existential(_) => None,
-        });
+        let columns = atom.terms.iter().skip(skipped).map(|term| term.expr().cloned());
         Occurrence { relation: atom.relation, columns: columns.collect() }
     }
 
     pub(super) fn of_head(head: &Head, skipped: usize) -> Self {
-        let columns = head.terms.iter().skip(skipped).map(|term| match term {
-            HeadTerm::Expr(expr) => Some(expr.clone()),
-            HeadTerm::Aggregate(_) => None,
-        });
+        let columns = head.terms.iter().skip(skipped).map(|term| term.expr().cloned());
         Occurrence { relation: head.relation, columns: columns.collect() }
     }
 

@@ -80,7 +80,7 @@ impl<'a> Search<'a> {
             let links = Link::firings(clauses, here, fact, &[Action::Derive]);
             links.into_iter().find_map(|link| self.firing(link, wanted, there))
         };
-        if chain.is_some() || !clauses.is_lattice(fact.relation) {
+        if chain.is_some() || !clauses.program.merges(fact.relation) {
             return chain;
         }
 

@@ -1,14 +1,13 @@
 //! A single rule as the user wrote it, with an explicit location in every atom.
 
 use super::Literal;
-use super::literal::expression;
 use crate::provenance::FactPattern;
 use crate::provenance::rules::evaluate;
 use crate::trace::facts::{Located, Relations};
 use crate::trace::preference::move_to_front;
 use dedalus::program::{
-    Destination, Expr, Fact, HeadTerm, NegatedTerm, Program, RelationId, Rule, RuleKind, RulePart,
-    TableUpdate, Term, Value, VariableId,
+    Destination, Expr, Fact, Program, RelationId, Rule, RuleKind, RulePart, TableUpdate, Term,
+    Value, VariableId,
 };
 use dedalus::source::Span;
 use semantics::eval::naive::{Binding, add_member, matches_term, row_of_group};
@@ -54,22 +53,14 @@ impl Clause {
     /// Converts a rule that a single node evaluates, adding that node to each atom.
     pub(super) fn local(program: &Program, rule: &Rule) -> Clause {
         let mut rule = rule.clone();
-        let fresh = Term::Variable(VariableId(rule.variables.len() as u32));
-        let node = rule.location.filter(|term| *term != Term::Anonymous).unwrap_or(fresh);
+        let node = rule.node_term();
         rule.variables.push("_".to_string());
         rule.location = Some(node);
 
-        for atom in &mut rule.positive {
-            atom.terms.insert(0, node);
-        }
-        if let Some(location) = expression(node) {
-            for atom in &mut rule.negative {
-                atom.terms.insert(0, NegatedTerm::Expr(location.clone()));
-            }
-        }
+        rule.locate_atoms(node);
 
         let destination = match &rule.head.destination {
-            Destination::Here => expression(node),
+            Destination::Here => node.to_expr(),
             Destination::At(expr) => Some(expr.clone()),
             Destination::Everywhere => None,
         };
@@ -80,10 +71,6 @@ impl Clause {
 
     /// Converts a rule whose atoms already have locations, as those of an observer do.
     pub(super) fn from_located(program: &Program, rule: Rule) -> Clause {
-        let column = |term: &HeadTerm| match term {
-            HeadTerm::Expr(expr) => Some(expr.clone()),
-            _ => None,
-        };
         let mut body: Vec<Literal> = rule.positive.iter().cloned().map(Literal::Positive).collect();
         body.extend(rule.conditions.iter().map(|condition| Literal::test(&rule, condition)));
         body.extend(rule.negative.iter().cloned().map(Literal::Negative));
@@ -98,10 +85,10 @@ impl Clause {
         Clause {
             action,
             target,
-            head: rule.head.terms.iter().map(column).collect(),
+            head: rule.head.terms.iter().map(|term| term.expr().cloned()).collect(),
             node: rule.location,
             body,
-            combines_matches: has_aggregate || program.relation(target).lattice.is_some(),
+            combines_matches: has_aggregate || program.merges(target),
             aggregating_rule: if has_aggregate { Some(rule.clone()) } else { None },
             variables: rule.variables,
             is_quotable: rule.origin.part != RulePart::Bookkeeping,

@@ -5,9 +5,7 @@ use crate::provenance::FactPattern;
 use crate::provenance::rules::{forbidden_pattern, negated_pattern, required_pattern};
 use crate::trace::facts::{Facts, Relations, has_match};
 use dedalus::program::binding::apply_condition;
-use dedalus::program::{
-    Atom, Condition, Expr, NegatedAtom, NegatedTerm, RelationId, Rule, Term, VariableId,
-};
+use dedalus::program::{Atom, Condition, Expr, NegatedAtom, RelationId, Rule, Term, VariableId};
 use dedalus::source::Span;
 use semantics::eval::naive::{Binding, match_atom, of_relation};
 
@@ -77,12 +75,9 @@ impl Literal {
     /// Returns the columns of an atom, or the operands of a test. `None` is a column that is `_`,
     /// or a variable that occurs only in this negated atom.
     fn operands(&self) -> Vec<Option<Expr>> {
-        let negated = |term: &NegatedTerm| {
-            if let NegatedTerm::Expr(expr) = term { Some(expr.clone()) } else { None }
-        };
         match self {
-            Literal::Positive(atom) => atom.terms.iter().copied().map(expression).collect(),
-            Literal::Negative(atom) => atom.terms.iter().map(negated).collect(),
+            Literal::Positive(atom) => atom.terms.iter().copied().map(Term::to_expr).collect(),
+            Literal::Negative(atom) => atom.terms.iter().map(|term| term.expr().cloned()).collect(),
             Literal::Test(condition, _) => match condition {
                 Condition::Compare { left, right, .. } => {
                     vec![Some(left.clone()), Some(right.clone())]
@@ -178,14 +173,5 @@ impl Literal {
                 extended
             }
         }
-    }
-}
-
-/// Converts a term, unless it is `_`.
-pub(super) fn expression(term: Term) -> Option<Expr> {
-    match term {
-        Term::Constant(value) => Some(Expr::Constant(value)),
-        Term::Variable(variable) => Some(Expr::Variable(variable)),
-        Term::Anonymous => None,
     }
 }

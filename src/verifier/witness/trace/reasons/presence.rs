@@ -188,8 +188,7 @@ impl<'a> Search<'a> {
     /// Notes a rule that keeps a fact whatever happens.
     pub(super) fn note_unconditional_persistence(&mut self, path: Path, fact: &Fact) {
         let clauses = self.clauses;
-        let mut rules =
-            clauses.program.rules.iter().filter(|rule| rule.head.relation == fact.relation);
+        let mut rules = clauses.program.operational_rules_for(fact.relation);
         if !clauses.is_table(fact.relation)
             && let Some(rule) = rules.find(|rule| rule.is_exact_persistence())
         {

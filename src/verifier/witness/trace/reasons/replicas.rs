@@ -164,7 +164,7 @@ impl<'a> Search<'a> {
                 values: row(&run.final_facts, slot, node)?.into(),
             })
         };
-        if clauses.is_lattice(slot.relation)
+        if clauses.program.merges(slot.relation)
             && let (Some(ours), Some(theirs)) = (cell(node), cell(peer))
         {
             return clauses.program.join_cells([&ours, &theirs]).contains(&ours);
@@ -372,7 +372,7 @@ impl<'a> Search<'a> {
                 format!("{name} lacks {}, which {peer_name} has", clauses.show_fact(theirs));
             explanation.start_topic(ONLY_RUN, &condition, Presence::Absent);
             // A set or a map grows piece by piece, so no rule needs to write the whole value.
-            let is_collection = clauses.is_lattice(slot.relation)
+            let is_collection = clauses.program.merges(slot.relation)
                 && !matches!(theirs.values.last(), Some(Value::Int(_)));
             let question = match ours {
                 Some(ours) if is_collection => Question::Has { fact: ours.clone(), moment },

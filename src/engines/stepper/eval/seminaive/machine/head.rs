@@ -6,7 +6,7 @@
 use super::StepMachine;
 use crate::eval::plan::PlannedRule;
 use crate::eval::store::{AddressedFact, FactId};
-use dedalus::program::{Destination, Head, HeadTerm, NodeId, RuleKind, Value};
+use dedalus::program::{Destination, Head, NodeId, RuleKind, Value};
 use semantics::eval::{EvalError, RuntimeError};
 
 impl StepMachine {
@@ -17,10 +17,8 @@ impl StepMachine {
         if let Destination::At(expr) = &head.destination {
             self.head_row.push(self.evaluate(expr)?);
         }
-        for term in &head.terms {
-            if let HeadTerm::Expr(expr) = term {
-                self.head_row.push(self.evaluate(expr)?);
-            }
+        for expr in head.exprs() {
+            self.head_row.push(self.evaluate(expr)?);
         }
         Ok(())
     }
@@ -28,8 +26,7 @@ impl StepMachine {
     /// Derives one fact for each group, once all bindings of the rule have been collected.
     pub(super) fn derive_aggregates(&mut self, rule: &PlannedRule) -> Result<(), EvalError> {
         let head = &rule.head;
-        let key_columns = head.terms.iter().filter(|term| matches!(term, HeadTerm::Expr(_)));
-        let key_len = destination_len(head) + key_columns.count();
+        let key_len = destination_len(head) + head.exprs().count();
 
         // The groups are moved out for a moment, because the callback needs all of `self`.
         let mut groups = std::mem::take(&mut self.groups);
@@ -50,15 +47,10 @@ impl StepMachine {
     /// Fills `head_row` with the key and the aggregates of a group, in the order of the head.
     fn assemble_head_row(&mut self, head: &Head, key: &[Value], aggregates: &[Value]) {
         let (destination, key_columns) = key.split_at(destination_len(head));
-        let mut key_columns = key_columns.iter();
-        let mut aggregates = aggregates.iter();
 
         self.head_row.clear();
         self.head_row.extend(destination);
-        self.head_row.extend(head.terms.iter().filter_map(|term| match term {
-            HeadTerm::Expr(_) => key_columns.next(),
-            HeadTerm::Aggregate(_) => aggregates.next(),
-        }));
+        self.head_row.extend(head.interleave(key_columns, aggregates));
     }
 
     /// Interns the fact in `head_row`, and emits it.

@@ -83,8 +83,7 @@ fn changes_of(
 /// Returns whether a table without keys starts with its row at each node where `helper` can write
 /// it.
 fn has_initial_row(program: &Program, table: RelationId, helper: RelationId) -> bool {
-    let initial =
-        program.facts.iter().filter(|it| it.fact.relation == table && it.when == When::Step(1));
+    let initial = program.facts_of(table).filter(|it| it.when == When::Step(1));
     let holders = BTreeSet::from_iter(initial.map(|given| given.node));
     possible_locations(program, helper).iter().all(|node| holders.contains(node))
 }
