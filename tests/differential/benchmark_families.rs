@@ -8,7 +8,7 @@ use explorer::reduction::Reductions;
 use families::{Family, Receiver, Votes};
 use semantics::budget::Budget;
 use support::load::{Resolved, Source};
-use support::repository::root;
+use support::repository::{read_text, root};
 use verify::ultimate_models::ExhaustiveOptions;
 use verify::{Plan, Problem, ProblemAnswer, decide};
 
@@ -68,7 +68,7 @@ fn small_instances_are_those_of_the_corpus() {
     ];
     let corpus = root().join("tests/corpus");
     for (family, file) in cases {
-        let text = std::fs::read_to_string(corpus.join(file)).expect("the corpus has this file");
+        let text = read_text(corpus.join(file));
         assert_eq!(unreduced(&family.program()), unreduced(&text), "{family:?} and {file}");
     }
 }

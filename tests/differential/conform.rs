@@ -18,8 +18,9 @@ use semantics::log::{LogGuarantees, LoggedStep};
 use serde_json::{Value, json};
 use std::path::Path;
 use std::process::Command;
-use support::command::{Output, watershed};
+use support::command::{Output, directory, file_argument, watershed};
 use support::load::Source;
+use support::repository::write_file;
 use support::seeds;
 use watershed::commands::test::collect_programs;
 
@@ -45,7 +46,7 @@ pub(crate) fn logged(
         let is_named = |fact: &&Fact| {
             !program.relation(fact.relation).builtin && !program.is_helper(fact.relation)
         };
-        let sent = record.sent.iter().map(|message| program.show_fact(message.node, &message.fact));
+        let sent = record.sent.iter().map(|message| message.show(program));
         let received = record.delivered.iter().map(|delivered| at_node(&delivered.fact));
         let mut line = json!({
             "node": program.show_node(record.node).trim_matches('"'),
@@ -163,9 +164,9 @@ fn store(arguments: &[&str]) -> String {
 }
 
 fn check(log: &str, options: &[&str]) -> Output {
-    let directory = tempfile::tempdir().expect("a directory");
+    let directory = directory();
     let file = directory.path().join("log.ndjson");
-    std::fs::write(&file, log).expect("a file");
+    write_file(&file, log);
     let file = file.to_str().expect("UTF-8");
     watershed(
         &[&["conform", "examples/conform/store.ded", file, "--format", "json"], options].concat(),
@@ -225,10 +226,9 @@ fn the_memory_for_a_log_grows_like_its_length() {
         }
         let text = "nodes a, b; event order; keep ordered, seen; never more; ordered(I) :- order(I); seen(I) :- m(I);
             m(#b, I)@async :- order(I); total(count<I>) :- seen(I); more(#b) :- seen(#b, I), notin ordered(#a, I);";
-        let directory = tempfile::tempdir().expect("a directory");
-        let file = support::command::file(directory.path(), "p.ded", text);
-        let arguments =
-            ["conform", file.to_str().expect("UTF-8"), "-", "--complete", "--format", "json"];
+        let directory = directory();
+        let file = file_argument(directory.path(), "p.ded", text);
+        let arguments = ["conform", &file, "-", "--complete", "--format", "json"];
         let answer = support::command::with_input(&arguments, &log).json();
         assert_eq!(answer["verdict"], "accepted");
         answer["statistics"]["peak_bytes"].as_u64().expect("a number")

@@ -5,9 +5,7 @@
 
 use conform::notation::{fact_from_json, to_json};
 use dedalus::graph::reachable;
-use dedalus::program::{
-    Fact, NodeId, Program, Property, RelationId, RelationKind, Rule, RuleKind, When,
-};
+use dedalus::program::{Fact, NodeId, Program, Property, RelationId, RelationKind, Rule, When};
 use model::FaultOptions;
 use semantics::eval::LocalStep as _;
 use semantics::eval::naive::Naive;
@@ -43,12 +41,12 @@ struct Mirror {
 
 /// Returns whether only the environment gives facts to a relation.
 fn is_input(program: &Program, relation: RelationId) -> bool {
-    program.relation(relation).is_edb() || program.is_derived_only_from_offers(relation)
+    program.is_edb(relation) || program.is_derived_only_from_offers(relation)
 }
 
 /// Returns the relations of the protocol, apart from inputs and timers.
 fn protocol_relations(program: &Program) -> Vec<RelationId> {
-    let acting = program.rules.iter().filter(|rule| rule.kind != RuleKind::Deductive);
+    let acting = program.temporal_rules();
     let roots = acting
         .map(|rule| rule.head.relation)
         .chain(program.facts.iter().map(|given| given.fact.relation));

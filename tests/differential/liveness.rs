@@ -15,7 +15,7 @@ use std::path::Path;
 use support::generators::liveness::{BALLOTS, HEARTBEATS, TRIANGLES, from_template, program};
 use support::load::Source;
 use support::oracles::unreduced::{Verified, compare};
-use support::repository::{files_below, root};
+use support::repository::{files_below, read_text, root};
 use support::seeds;
 use verify::plan::StopCondition;
 use verify::ultimate_models::{ExhaustiveOptions, OutcomeDetail, explore_instance};
@@ -224,8 +224,7 @@ const BUGS: [ReductionBug; 48] = {
 fn every_deliberate_bug_of_the_search_is_listed() {
     let mut files = files_below(&root().join("src/engines/explorer/liveness"), "rs");
     files.push(root().join("src/verifier/verify/simplify/expiry.rs"));
-    let code: String =
-        files.iter().map(|file| std::fs::read_to_string(file).expect("a readable file")).collect();
+    let code: String = files.iter().map(read_text).collect();
     let names = code
         .split("ReductionBug::")
         .skip(1)
@@ -252,7 +251,7 @@ struct Case {
 
 impl Case {
     fn read(path: &Path) -> Result<Case, String> {
-        let text = std::fs::read_to_string(path).expect("a readable file");
+        let text = read_text(path);
         let header = |key: &'static str| {
             text.lines()
                 .filter_map(move |line| line.strip_prefix(key))

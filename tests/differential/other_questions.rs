@@ -114,8 +114,7 @@ fn network_assumptions(program: &Program) -> BTreeSet<String> {
 }
 
 fn written_relations(program: &Program) -> impl Iterator<Item = RelationId> {
-    let relations = RelationId::range(program.relations.len());
-    relations.filter(|&id| !program.is_helper(id) && !program.is_built_in(id))
+    program.relation_ids().filter(|&id| !program.is_helper(id) && !program.is_built_in(id))
 }
 
 /// Fills in a template with a random relation. Half of the time, that is a view which is not part
@@ -123,7 +122,7 @@ fn written_relations(program: &Program) -> impl Iterator<Item = RelationId> {
 fn addition(template: &str, program: &Program, random: &mut ChaCha8Rng) -> Option<String> {
     let is_protocol = program.protocol_relations();
     let all = written_relations(program).collect_vec();
-    let is_view = |id: &RelationId| !is_protocol[*id] && !program.relation(*id).is_edb();
+    let is_view = |id: &RelationId| !is_protocol[*id] && !program.is_edb(*id);
     let views = all.iter().copied().filter(is_view).collect_vec();
     let pool = if !views.is_empty() && random.random_bool(0.5) { views } else { all };
     let relation = program.relation(*pool.choose(random)?);

@@ -13,7 +13,7 @@ mod values;
 mod withdrawal;
 
 use classifier::{Analysis, analyze};
-use dedalus::program::{FaultLimits, Program, RelationId};
+use dedalus::program::{FaultLimits, Program};
 use itertools::Itertools as _;
 use model::FaultOptions;
 use prover::instances::InstanceGenerator;
@@ -316,7 +316,8 @@ fn compare_family(sample: fn(u64) -> Sample, work: u64, kind: &str, share: u64) 
 /// Returns a random program in which most inputs keep their facts.
 fn with_fixed_inputs(seed: u64) -> Option<Sample> {
     let Sample { text, program, .. } = sample(seed)?;
-    let inputs = RelationId::range(program.relations.len())
+    let inputs = program
+        .relation_ids()
         .filter(|id| program.is_free_input(*id) && !program.premises.roles.contains(id))
         .filter(|id| !(seed / 12 + u64::from(id.0)).is_multiple_of(4));
     let fixed: String =

@@ -58,7 +58,7 @@ fn set(facts: &[LocatedFact]) -> Facts {
 
 /// Returns the text of the facts of `these` that are not in `those`.
 fn without(program: &Program, these: &Facts, those: &Facts) -> Vec<String> {
-    these.difference(those).map(|f| program.show_fact(f.node, &f.fact)).collect()
+    these.difference(those).map(|f| f.show(program)).collect()
 }
 
 fn within(program: &Program, claim: &str, these: &Facts, those: &Facts) -> Result<(), String> {
@@ -77,16 +77,13 @@ fn witnesses_replay(model: &Model, tally: &mut Tally) -> Result<(), String> {
                 check_claim(&program, schedule, fact, claim, &budget).map_err(|e| {
                     format!(
                         "claim {claim} of {}: {e:?}\n{}",
-                        program.show_fact(fact.node, &fact.fact),
+                        fact.show(&program),
                         schedule.show(&program)
                     )
                 })?;
             }
             if found.contested.binary_search(fact).is_err() {
-                return Err(format!(
-                    "{} is not contested",
-                    program.show_fact(fact.node, &fact.fact)
-                ));
+                return Err(format!("{} is not contested", fact.show(&program)));
             }
         }
         None if !found.contested.is_empty() => {

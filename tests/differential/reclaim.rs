@@ -16,6 +16,7 @@ use questions::equiv::question::OutcomeComparison;
 use semantics::budget::Budget;
 use std::path::{Path, PathBuf};
 use support::load::Source;
+use support::repository::read_text;
 
 // After the rewrite, `kvs.ded` has 185,212 states. That is too many for a test.
 const FOLDER: &str = "tests/corpus/reclamation";
@@ -46,7 +47,7 @@ fn reclaimed_within(
 }
 
 fn program(name: &str) -> String {
-    std::fs::read_to_string(Path::new(FOLDER).join(name)).expect("a program")
+    read_text(Path::new(FOLDER).join(name))
 }
 
 /// Returns the text after a word in a comment, if there is such a comment.
@@ -64,7 +65,7 @@ fn the_expected_logs_lose_entries() {
     assert!(files.len() >= 28);
     let mut open = Vec::new();
     for file in files {
-        let text = std::fs::read_to_string(&file).expect("a program");
+        let text = read_text(&file);
         let name = file.display();
         // Comparing the outputs of this program takes more states than the others need.
         let max_states = if file.ends_with("broadcast.ded") { 10 * MAX_STATES } else { MAX_STATES };

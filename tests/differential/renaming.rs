@@ -5,7 +5,7 @@ use model::Model;
 use model::ResolveOptions;
 use std::path::Path;
 use support::load::Source;
-use support::repository::corpus_files;
+use support::repository::{corpus_files, read_text};
 use support::seeds::sample;
 use syntax::ast::{TermKind, Time};
 use syntax::load::{SourceInput, load};
@@ -85,7 +85,7 @@ fn meaning(file: &Path, text: String) -> Option<String> {
 fn names_of_variables_and_constants_change_no_program_of_the_corpus() {
     let mut valid = 0;
     for file in corpus_files() {
-        let original = meaning(&file, std::fs::read_to_string(&file).expect("a text"));
+        let original = meaning(&file, read_text(&file));
         valid += usize::from(original.is_some());
         for shift in sample([0, 1, 4], 3).into_iter().filter(|_| original.is_some()) {
             let text = reworded(&file, shift);

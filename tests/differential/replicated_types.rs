@@ -17,7 +17,7 @@ use std::collections::BTreeSet;
 use std::fmt::Write as _;
 use std::path::PathBuf;
 use support::load::Source;
-use support::repository::root;
+use support::repository::{read_text, root};
 use support::seeds;
 use verify::knowledge::StopReason;
 use verify::ultimate_models::{ExhaustiveOptions, explore_instance};
@@ -73,7 +73,7 @@ const WITH_LATTICES: [(&str, &str, &str); 9] = [
 
 /// The number of lines with rules, types, or relations that are kept.
 fn lines(file: &str) -> usize {
-    let text = std::fs::read_to_string(corpus().join(file)).expect("a text");
+    let text = read_text(corpus().join(file));
     let counts = |line: &&str| {
         line.contains(":-") || line.starts_with("lattice") || line.starts_with("keep")
     };
@@ -172,7 +172,7 @@ fn the_table_says_what_prove_finds() {
                     check_claim(&program, schedule, &witness.fact, holds, &Budget::default())
                         .expect("it replays");
                 }
-                let fact = program.show_fact(witness.fact.node, &witness.fact.fact);
+                let fact = witness.fact.show(&program);
                 (
                     "refused".to_string(),
                     format!("`{fact}` becomes permanently true in some runs only"),
@@ -205,8 +205,7 @@ fn random_instance(program: &Program, rng: &mut ChaCha8Rng) -> Program {
         if !relation.is_edb() || relation.builtin {
             continue;
         }
-        let given: Vec<&InitialFact> =
-            program.facts.iter().filter(|given| given.fact.relation == id).collect();
+        let given: Vec<&InitialFact> = program.facts_of(id).collect();
         let Some(first) = given.first() else { continue };
         let columns: Vec<Vec<Value>> = (0..relation.arity)
             .map(|column| {

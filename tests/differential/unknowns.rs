@@ -6,7 +6,7 @@ use semantics::budget::Budget;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicUsize, Ordering};
 use support::load::Source;
-use support::repository::root;
+use support::repository::{read_text, root};
 use support::seeds;
 use syntax::ast::TermKind;
 use syntax::unknowns::Valuation;
@@ -20,9 +20,15 @@ fn open_text(text: &str) -> OpenProgram {
     *read.open.unwrap_or_else(|| panic!("{why:?}"))
 }
 
+/// Explores all cases of a program, with all its goals.
+fn explore_cases(open: &OpenProgram) -> Result<ValuationsAnswer, ValuationsError> {
+    let goals = Problem::new(&open.program, &open.analysis).goals;
+    search(open, |_| true, goals, Plan::EXPLORE, &Budget::default(), &mut |_| ())
+}
+
 fn open_file(name: &str) -> OpenProgram {
     let path = root().join("tests/corpus/unknown").join(name);
-    open_text(&std::fs::read_to_string(path).expect("a program of the corpus"))
+    open_text(&read_text(path))
 }
 
 fn answer(open: &OpenProgram, every: bool) -> ValuationsAnswer {
@@ -202,26 +208,12 @@ fn assumptions_affect_the_verdict() {
 fn assumptions_that_nothing_meets_are_no_proof() {
     let open =
         open_text(&format!("{FIRST} put(#a, ?x)@1; put(#b, ?y)@1; assume ?x < ?y, ?y < ?x;"));
-    let outcome = search(
-        &open,
-        |_| true,
-        Problem::new(&open.program, &open.analysis).goals,
-        Plan::EXPLORE,
-        &Budget::default(),
-        &mut |_| (),
-    );
+    let outcome = explore_cases(&open);
     assert!(matches!(outcome, Err(ValuationsError::Contradictory(_))));
     let open = open_text(
         r#"nodes a; output p; p(X)@next :- q(X), notin p(X); q(#a, ?x); assume ?x > s, ?x < "s\u{0}"; q(#a, s);"#,
     );
-    let outcome = search(
-        &open,
-        |_| true,
-        Problem::new(&open.program, &open.analysis).goals,
-        Plan::EXPLORE,
-        &Budget::default(),
-        &mut |_| (),
-    );
+    let outcome = explore_cases(&open);
     assert!(matches!(outcome, Err(ValuationsError::Contradictory(_))), "no symbol lies between");
 }
 
@@ -244,14 +236,7 @@ fn only_a_case_in_which_all_values_overflow_is_a_bound() {
 #[cfg_attr(not(feature = "z3"), ignore = "needs Z3")]
 fn a_runtime_error_is_reported_with_the_values_that_cause_it() {
     let open = open_text("nodes a; output p; p(10 / X)@next :- q(X), notin p(_); q(#a, ?x)@1;");
-    let outcome = search(
-        &open,
-        |_| true,
-        Problem::new(&open.program, &open.analysis).goals,
-        Plan::EXPLORE,
-        &Budget::default(),
-        &mut |_| (),
-    );
+    let outcome = explore_cases(&open);
     let Err(ValuationsError::RuntimeError(_, _, valuation)) = outcome else {
         panic!("{outcome:?}")
     };
@@ -297,13 +282,7 @@ fn facts_that_may_be_given_are_in_the_network_if_they_are_not() {
     let nothing = open.parse_valuation("notin q(#a, 1)@1, notin q(#b, 2)@1").expect("a valuation");
     let (program, _) = open.with_valuation(&nothing).program.expect("a program");
     let q = program.relation_named("q").expect("the rules read it");
-    assert_eq!(
-        (
-            program.nodes.len(),
-            program.facts.iter().filter(|given| given.fact.relation == q).count()
-        ),
-        (2, 0)
-    );
+    assert_eq!((program.nodes.len(), program.facts_of(q).count()), (2, 0));
 }
 
 /// A valuation says only once whether such a fact is given.

@@ -1,6 +1,6 @@
 //! Runs the binary, and provides files for it.
 
-use crate::repository::{PROGRAM_FOLDERS, root};
+use crate::repository::{PROGRAM_FOLDERS, root, write_file};
 use serde_json::Value;
 use std::env;
 use std::io::Write as _;
@@ -49,6 +49,11 @@ pub fn binary() -> Command {
 /// Runs the binary with these arguments.
 pub fn watershed(arguments: &[&str]) -> Output {
     with_input(arguments, "")
+}
+
+/// Runs the binary with these arguments and `--format json`, and returns its answer.
+pub fn json_answer(arguments: &[&str]) -> Value {
+    watershed(&[arguments, &["--format", "json"]].concat()).json()
 }
 
 /// Decodes output, and drops the progress lines, whose number depends on the speed of the machine.
@@ -130,8 +135,18 @@ pub fn corpus(name: &str) -> String {
 /// Writes a file into a directory of a test, and returns its path.
 pub fn file(directory: &Path, name: &str, text: &str) -> PathBuf {
     let path = directory.join(name);
-    std::fs::write(&path, text).expect("a temporary file");
+    write_file(&path, text);
     path
+}
+
+/// Like [`file()`], but returns the path as an argument for a command.
+pub fn file_argument(directory: &Path, name: &str, text: &str) -> String {
+    file(directory, name, text).display().to_string()
+}
+
+/// Returns the path of a file in a directory as an argument for a command, without creating it.
+pub fn path_argument(directory: &Path, name: &str) -> String {
+    directory.join(name).display().to_string()
 }
 
 /// Creates a directory that is deleted when the value is dropped.

@@ -27,10 +27,6 @@ pub fn cost(text: &str) -> Cost {
     Cost {
         messages: stem.iter().map(|record| record.sent.len()).sum(),
         rounds: stem.len().div_ceil(program.nodes.len()),
-        model: lasso
-            .ultimate_model(&program)
-            .iter()
-            .map(|fact| program.show_fact(fact.node, &fact.fact))
-            .collect(),
+        model: lasso.ultimate_model(&program).iter().map(|fact| fact.show(&program)).collect(),
     }
 }

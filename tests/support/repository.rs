@@ -1,5 +1,5 @@
-//! Finds files of the repository. Cargo runs the tests of a crate in that crate's folder, so they
-//! cannot use paths that are relative to the root.
+//! Finds files of the repository, and reads and writes files. Cargo runs the tests of a crate in
+//! that crate's folder, so they cannot use paths that are relative to the root.
 
 use std::path::{Path, PathBuf};
 
@@ -10,6 +10,18 @@ pub const PROGRAM_FOLDERS: [&str; 4] = ["benchmarks", "examples", "paper-artifac
 pub fn root() -> &'static Path {
     let support = Path::new(env!("CARGO_MANIFEST_DIR"));
     support.ancestors().nth(2).expect("this crate is in tests/support")
+}
+
+/// Returns the text of a file that must exist.
+pub fn read_text(path: impl AsRef<Path>) -> String {
+    let path = path.as_ref();
+    std::fs::read_to_string(path).unwrap_or_else(|error| panic!("{}: {error}", path.display()))
+}
+
+/// Creates or replaces a file.
+pub fn write_file(path: impl AsRef<Path>, contents: impl AsRef<[u8]>) {
+    let path = path.as_ref();
+    std::fs::write(path, contents).unwrap_or_else(|error| panic!("{}: {error}", path.display()));
 }
 
 /// Returns the files with this extension in a folder and its subfolders, sorted.

@@ -18,7 +18,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use support::command::{directory_with_programs, shell};
 use support::golden::{assert_file, compare};
-use support::repository::root;
+use support::repository::{read_text, root, write_file};
 use support::seeds::is_full;
 
 /// The chapters with definitions. Their listings are fragments and grammars, which cannot be run.
@@ -34,7 +34,7 @@ fn source() -> PathBuf {
 
 /// Returns the chapters in the order of SUMMARY.md.
 fn chapters() -> Vec<PathBuf> {
-    let summary = fs::read_to_string(source().join("SUMMARY.md")).expect("SUMMARY.md");
+    let summary = read_text(source().join("SUMMARY.md"));
     let files = summary
         .lines()
         .flat_map(links::targets)
@@ -51,7 +51,7 @@ fn chapters_with_examples() -> Vec<PathBuf> {
 }
 
 fn blocks(page: &Path) -> Vec<Block> {
-    let text = fs::read_to_string(page).expect("a chapter");
+    let text = read_text(page);
     let blocks = markdown::pieces(&text).into_iter();
     blocks
         .filter_map(|piece| if let Piece::Block(block) = piece { Some(block) } else { None })
@@ -62,7 +62,7 @@ fn blocks(page: &Path) -> Vec<Block> {
 fn compare_diagrams(chapter: &str, directory: &Path) {
     for link in chapter.lines().flat_map(links::targets) {
         if let Some(name) = link.strip_prefix("diagrams/") {
-            let drawn = fs::read_to_string(directory.join(name)).expect("a command draws it");
+            let drawn = read_text(directory.join(name));
             assert_file(&source().join("diagrams").join(name), &drawn);
         }
     }
@@ -72,7 +72,7 @@ fn compare_diagrams(chapter: &str, directory: &Path) {
 #[ignore = "slow"]
 fn chapters_show_what_their_commands_print() {
     let run = |chapter: PathBuf| {
-        let written = fs::read_to_string(&chapter).expect("a chapter");
+        let written = read_text(&chapter);
         let directory = directory_with_programs();
         let (printed, commands) = markdown::run_all(&written, directory.path());
         compare_diagrams(&written, directory.path());
@@ -107,7 +107,7 @@ fn programs_are_what_the_book_says_of_them() {
                 continue;
             }
             let name = block.file().map_or_else(|| format!("listing-{number}.ded"), str::to_string);
-            fs::write(directory.path().join(&name), &block.text).expect("a listing can be written");
+            write_file(directory.path().join(&name), &block.text);
             let (printed, exit) =
                 shell(&format!("watershed classify --quiet {name}"), 0, directory.path());
             let refused = block
@@ -134,7 +134,7 @@ fn programs_are_what_the_book_says_of_them() {
 #[test]
 fn blocks_are_of_kinds_that_are_tested() {
     for chapter in chapters_with_examples() {
-        let text = fs::read_to_string(&chapter).expect("a chapter");
+        let text = read_text(&chapter);
         let indented =
             text.lines().find(|line| line.starts_with(' ') && line.trim_start().starts_with("```"));
         assert!(indented.is_none(), "{}: blocks in lists are not run", chapter.display());
@@ -209,10 +209,9 @@ fn rows<'a>(page: &'a str, heading: &str) -> Vec<&'a str> {
 #[test]
 fn figures_are_those_of_the_benchmarks() {
     let _pages = FIGURES.lock();
-    let measured =
-        fs::read_to_string(root().join("benchmarks/README.md")).expect("benchmarks/README.md");
-    let chapter = fs::read_to_string(source().join("comparison.md")).expect("comparison.md");
-    let readme = fs::read_to_string(root().join("README.md")).expect("README.md");
+    let measured = read_text(root().join("benchmarks/README.md"));
+    let chapter = read_text(source().join("comparison.md"));
+    let readme = read_text(root().join("README.md"));
     for (page, heading) in
         [(&chapter, "| system | n | tool |"), (&chapter, BESIDE_TLC), (&readme, BESIDE_TLC)]
     {
@@ -261,13 +260,13 @@ fn recount(row: &str) -> Option<(String, String)> {
 #[test]
 fn state_counts_beside_tlc_are_current() {
     let pages = [root().join("benchmarks/README.md"), source().join("comparison.md")];
-    let measured = fs::read_to_string(&pages[0]).expect("benchmarks/README.md");
+    let measured = read_text(&pages[0]);
     let counts =
         rows(&measured, BESIDE_TLC).into_par_iter().skip(2).filter_map(recount).collect::<Vec<_>>();
     assert!(counts.len() >= 3, "only {} rows were searched", counts.len());
     let _pages = FIGURES.lock();
     for page in pages {
-        let written = fs::read_to_string(&page).expect("a page");
+        let written = read_text(&page);
         let current =
             counts.iter().fold(written.clone(), |text, (old, new)| text.replace(old, new));
         compare(&page, &written, &current).unwrap_or_else(|difference| panic!("{difference}"));
@@ -302,7 +301,7 @@ fn broken_pages_would_be_noticed() {
     let directory = directory_with_programs();
     let page = directory.path().join("page.md");
     let text = "# One, two\n\n[a](page.md#one-two) [b](#one) [c](none.md) [d](https://example.org/#x) `src/none.rs` `src/apps/cli/lib.rs`\n\n```text\n[e](none.md)\n```\n";
-    fs::write(&page, text).expect("a page");
+    write_file(&page, text);
     let mistakes = links::mistakes(&page, root());
     assert_eq!(mistakes.len(), 3, "{mistakes:?}");
 

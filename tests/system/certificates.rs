@@ -4,8 +4,9 @@ use rayon::prelude::*;
 use serde_json::Value;
 use std::path::Path;
 use std::sync::OnceLock;
-use support::command::{binary, directory, file, strings};
+use support::command::{binary, directory, file, file_argument, path_argument, strings};
 use support::generators::proof_samples::folder;
+use support::repository::read_text;
 use support::seeds;
 
 /// Returns the answer of `prove --recheck`. It finds cvc5 in the Python of `.venv`.
@@ -62,7 +63,7 @@ fn answer(arguments: &str, certificate: &Path) -> (Value, String) {
     let output = command.args(arguments.split(' ')).output().expect("a process");
     let mut answer: Value = serde_json::from_slice(&output.stdout).expect("JSON");
     answer["statistics"].take();
-    (answer, std::fs::read_to_string(certificate).expect("a certificate"))
+    (answer, read_text(certificate))
 }
 
 #[test]
@@ -84,7 +85,7 @@ const OUTBOX: &str = "services/server-stamps-writes-outbox.ded";
 #[ignore = "slow"]
 fn saved_lemmas_repeat_a_proof_without_guesses() {
     let scratch = directory();
-    let lemmas = scratch.path().join("lemmas.ded").display().to_string();
+    let lemmas = path_argument(scratch.path(), "lemmas.ded");
     let verdict = |options: String| {
         answer(&format!("{OUTBOX} {options}"), &scratch.path().join("proof.smt2")).0["verdict"]
             .take()
@@ -177,7 +178,7 @@ fn a_query_asserts_only_instances_of_the_axioms() {
 fn no_claim_depends_on_itself() {
     let scratch = directory();
     let text = "nodes a; never bad; go(#a); bad() :- go(), notin go();";
-    let program = file(scratch.path(), "p.ded", text).display().to_string();
+    let program = file_argument(scratch.path(), "p.ded", text);
     // This query is unsatisfiable, and has only axioms that the program gives: the goal, and a
     // counterexample to it.
     let circular = "(set-logic QF_UFLIA)
@@ -210,9 +211,9 @@ fn an_argument_without_a_query_is_computed_again() {
     // A theorem proves this program, and not the one with a race.
     let scratch = directory();
     let rules = "nodes a; go(#a); output got; keep m, got; m(#a)@async :- go(); got() :- m()";
-    let right = file(scratch.path(), "right.ded", &format!("{rules};")).display().to_string();
+    let right = file_argument(scratch.path(), "right.ded", &format!("{rules};"));
     let racing = format!("{rules}, notin late(); late(#a)@async :- go(); keep late;");
-    let wrong = file(scratch.path(), "wrong.ded", &racing).display().to_string();
+    let wrong = file_argument(scratch.path(), "wrong.ded", &racing);
     assert_eq!(
         recheck(&right, &certificate(&right))["unchecked"][0],
         "confluence: theorem:dedalus+"
@@ -334,7 +335,7 @@ fn an_axiom_about_a_shared_relation_brings_its_assumption() {
     let scratch = directory();
     let text = "nodes a; never bad; assume shared p; p(#a); go(#a);
         q() :- p(); bad() :- go(), notin go();";
-    let program = file(scratch.path(), "p.ded", text).display().to_string();
+    let program = file_argument(scratch.path(), "p.ded", text);
     let real = certificate(&program);
     assert!(strings(&recheck(&program, &real)["assumptions"]).is_empty());
 

@@ -13,7 +13,7 @@ use std::thread::sleep;
 use std::time::{Duration, Instant};
 use support::generators::general::{self, Fragment};
 use support::load::allowing_slips;
-use support::repository::root;
+use support::repository::{read_text, root};
 use support::seeds;
 use tempfile::NamedTempFile;
 use watershed::commands::test::collect_programs;
@@ -32,6 +32,13 @@ fn corpus() -> Vec<PathBuf> {
 fn random(seed: u64) -> String {
     let fragment = if seed.is_multiple_of(4) { Fragment::DedalusS } else { Fragment::Dedalus };
     allowing_slips(&general::program(seed, fragment).text())
+}
+
+/// Writes a program into a file that is deleted when the value is dropped.
+fn program_file(text: &str) -> NamedTempFile {
+    let mut file = NamedTempFile::with_suffix(".ded").expect("a temporary file");
+    file.write_all(text.as_bytes()).expect("written");
+    file
 }
 
 fn watershed(arguments: &[&str]) -> Command {
@@ -123,8 +130,7 @@ fn two_processes_answer_as_one() {
 #[test]
 fn two_processes_answer_as_one_about_random_programs() {
     for seed in seeds::range(seeds::capped(12)) {
-        let mut file = NamedTempFile::with_suffix(".ded").expect("a temporary file");
-        file.write_all(random(1000 + seed).as_bytes()).expect("written");
+        let file = program_file(&random(1000 + seed));
         let file = file.path().to_str().expect("a name in UTF-8");
         compare(&[&["check", file, "--no-theorems", "--format", "json"][..], &BOUNDS].concat(), 2);
     }
@@ -169,8 +175,7 @@ const LARGE: &str =
 #[test]
 #[ignore = "slow"]
 fn three_processes_of_two_workers_answer_as_one() {
-    let mut file = NamedTempFile::with_suffix(".ded").expect("a temporary file");
-    file.write_all(LARGE.as_bytes()).expect("written");
+    let file = program_file(LARGE);
     let file = file.path().to_str().expect("a name in UTF-8");
     let arguments = ["explore", file, "--format", "json", "--workers", "2", "--max-states", "6000"];
     let all = together(&arguments, 3);
@@ -212,8 +217,7 @@ fn ended_within(child: Child, seconds: u64) -> Output {
 #[cfg(target_os = "linux")]
 #[test]
 fn a_killed_process_is_named_in_an_inconclusive_answer() {
-    let mut file = NamedTempFile::with_suffix(".ded").expect("a temporary file");
-    file.write_all(LARGE.as_bytes()).expect("written");
+    let file = program_file(LARGE);
     let arguments = ["explore", file.path().to_str().expect("a name in UTF-8"), "--format", "json"];
     for (victim, milliseconds) in [(1, 0), (2, 20), (1, 100), (2, 200)] {
         let hosts = hostfile(3);
@@ -242,8 +246,7 @@ fn a_killed_process_is_named_in_an_inconclusive_answer() {
 #[cfg(target_os = "linux")]
 #[test]
 fn without_process_zero_the_others_end_with_a_diagnostic() {
-    let mut file = NamedTempFile::with_suffix(".ded").expect("a temporary file");
-    file.write_all(LARGE.as_bytes()).expect("written");
+    let file = program_file(LARGE);
     let file = file.path().to_str().expect("a name in UTF-8");
     let arguments = ["explore", file];
     let hosts = hostfile(2);
@@ -285,11 +288,7 @@ fn refused(arguments: [&[&str]; 2], reason: &str) -> [String; 2] {
 
 #[test]
 fn processes_that_were_asked_something_else_are_refused() {
-    let files = ["p(#a, b); q(X) :- p(X);", "p(#a, c); q(X) :- p(X);"].map(|text| {
-        let mut file = NamedTempFile::with_suffix(".ded").expect("a temporary file");
-        file.write_all(text.as_bytes()).expect("written");
-        file
-    });
+    let files = ["p(#a, b); q(X) :- p(X);", "p(#a, c); q(X) :- p(X);"].map(program_file);
     let [one, other] =
         files.each_ref().map(|file| ["explore", file.path().to_str().expect("a name in UTF-8")]);
     refused([&one[..], &other[..]], "another program");
@@ -326,8 +325,7 @@ fn processes_that_do_not_fit_together_are_refused() {
 
 #[test]
 fn a_process_that_starts_early_stays_until_the_end() {
-    let mut file = NamedTempFile::with_suffix(".ded").expect("a temporary file");
-    file.write_all(LARGE.as_bytes()).expect("written");
+    let file = program_file(LARGE);
     let file = file.path().to_str().expect("a name in UTF-8");
     let (timeout, lead) =
         seeds::size(("3", Duration::from_millis(1500)), ("6", Duration::from_secs(2)));
@@ -343,8 +341,7 @@ fn a_process_that_starts_early_stays_until_the_end() {
 #[test]
 #[ignore = "slow"]
 fn a_process_with_little_memory_names_the_limit() {
-    let mut file = NamedTempFile::with_suffix(".ded").expect("a temporary file");
-    write!(file, "{} output bad;", support::generators::HUGE_RING).expect("written");
+    let file = program_file(&format!("{} output bad;", support::generators::HUGE_RING));
     let arguments = ["explore", file.path().to_str().expect("a name in UTF-8"), "--format", "json"];
     let hosts = hostfile(2);
     let small = start(&[&arguments[..], &["--max-memory", "64MiB"]].concat(), hosts.path(), 2, 1);
@@ -371,12 +368,7 @@ fn waiting_for_others_ends_with_the_time() {
 fn strangers_neither_hold_nor_end_a_search() {
     let program = corpus()[0].to_str().expect("a name in UTF-8").to_string();
     let hosts = hostfile(2);
-    let address = std::fs::read_to_string(hosts.path())
-        .expect("a file")
-        .lines()
-        .next()
-        .expect("a line")
-        .to_string();
+    let address = read_text(hosts.path()).lines().next().expect("a line").to_string();
     let first = start(&["explore", &program, "--timeout", "60"], hosts.path(), 2, 0);
     let call = || loop {
         if let Ok(stream) = TcpStream::connect(&address) {
@@ -399,12 +391,7 @@ fn strangers_neither_hold_nor_end_a_search() {
 fn a_slow_stranger_does_not_extend_the_time() {
     let program = corpus()[0].to_str().expect("a name in UTF-8").to_string();
     let hosts = hostfile(2);
-    let address = std::fs::read_to_string(hosts.path())
-        .expect("a file")
-        .lines()
-        .next()
-        .expect("a line")
-        .to_string();
+    let address = read_text(hosts.path()).lines().next().expect("a line").to_string();
     let begun = Instant::now();
     let mut first = start(&["explore", &program, "--timeout", "2"], hosts.path(), 2, 0);
     while first.try_wait().expect("a child").is_none() {

@@ -5,10 +5,9 @@ use dedalus::program::environment::EnvironmentKeyword;
 use dedalus::program::feature::SupportsFeature;
 use dedalus::program::unsupported::{Construct, Unsupported};
 use dedalus::program::{Feature, unsupported};
-use std::fs;
-use support::command::{directory, file, watershed};
+use support::command::{directory, file_argument, watershed};
 use support::golden::compare;
-use support::repository::root;
+use support::repository::{read_text, root};
 use support::seeds;
 use verify::{Plan, simplify};
 
@@ -80,7 +79,7 @@ fn the_book_says_which_features_each_shortcut_supports() {
 
 fn write_table(page: &str, header: &str, table: &str) {
     let page = root().join(page);
-    let written = fs::read_to_string(&page).expect("a page");
+    let written = read_text(&page);
     let (before, rest) = written.split_once(header).expect("a table");
     let after = rest.find("\n\n").map_or("", |end| &rest[end + 1..]);
     compare(&page, &written, &format!("{before}{header}{table}{after}"))
@@ -151,7 +150,7 @@ fn each_command_refuses_exactly_its_gaps() {
         ("check P", "go(#a, ?v)@1;", &[]),
     ];
     let directory = directory();
-    let written = |name, text: &str| file(directory.path(), name, text).display().to_string();
+    let written = |name, text: &str| file_argument(directory.path(), name, text);
     let (log, graph) =
         (written("log", r#"{"node": "a"}"#), written("g.yaml", "program: p.ded\ncomponents: {}\n"));
     let adapter = written(

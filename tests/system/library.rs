@@ -4,7 +4,8 @@ use serde::Serialize;
 use serde_json::{Value, json};
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
-use support::repository::root;
+use support::command::directory;
+use support::repository::{root, write_file};
 use watershed::commands::check::{Check, ConstantRange};
 use watershed::commands::classify::Classify;
 use watershed::commands::conform::Conform;
@@ -71,7 +72,7 @@ fn assert_same<D: Serialize>(arguments: &str, result: Result<Report<D>, Error>) 
 /// Writes a program to a folder, and returns its path and its checker.
 fn program(folder: &tempfile::TempDir, name: &str, text: &str) -> (String, Checker) {
     let path = folder.path().join(name);
-    std::fs::write(&path, text).expect("a writable file");
+    write_file(&path, text);
     (path.display().to_string(), Checker::from_files([path]))
 }
 
@@ -83,7 +84,7 @@ fn in_repository(path: &str) -> (String, Checker) {
 #[test]
 #[cfg_attr(not(feature = "z3"), ignore = "needs Z3")]
 fn verdicts_and_refusals_are_those_of_the_command_line() {
-    let folder = tempfile::tempdir().expect("a temporary folder");
+    let folder = directory();
     for text in [
         REGISTER,
         "",
@@ -102,7 +103,7 @@ fn verdicts_and_refusals_are_those_of_the_command_line() {
 
 #[test]
 fn each_analysis_returns_the_json_of_its_command() {
-    let folder = tempfile::tempdir().expect("a temporary folder");
+    let folder = directory();
     let (vote, checker) = program(&folder, "vote.ded", VOTE);
     let sizes = vec![ConstantRange { name: "n".into(), first: 2, last: 3 }];
     let sweep = Check { sizes, ..Check::default() };
@@ -142,7 +143,7 @@ fn each_analysis_returns_the_json_of_its_command() {
 #[test]
 #[cfg_attr(not(feature = "z3"), ignore = "needs Z3")]
 fn a_certificate_can_be_saved_and_rechecked_but_not_over_the_program() {
-    let folder = tempfile::tempdir().expect("a temporary folder");
+    let folder = directory();
     let (vote, checker) = program(&folder, "vote.ded", VOTE);
     let save_to =
         |path: PathBuf| checker.ask(Prove { certificate: Some(path), ..Prove::default() });

@@ -10,8 +10,9 @@ use std::fmt::Write as _;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use support::command::directory;
 use support::editor::{Client, at, edited, full_capabilities, large, on};
-use support::repository::root;
+use support::repository::{corpus_files, files_below, read_text, root, write_file};
 use syntax::parser::ITEM_KEYWORDS;
 
 const URI: &str = "file:///nowhere/register.ded";
@@ -179,11 +180,11 @@ fn names_lead_to_their_definitions_and_uses() {
 
 #[test]
 fn included_files_belong_to_the_program() {
-    let directory = tempfile::tempdir().expect("a directory");
+    let directory = directory();
     let path = |name: &str| directory.path().join(name);
     let file = |name: &str, text: &str| {
         fs::create_dir_all(path(name).parent().expect("a directory")).expect("it can be created");
-        fs::write(path(name), text).expect("a file can be written");
+        write_file(path(name), text);
     };
     let main = "include \"rules/send.ded\";\nnodes a, b;\ninput(#a, x);\noutput got;\n";
     let rules = "got(#b, X)@async :- input(#a, X);\n";
@@ -309,9 +310,9 @@ fn formatting_is_that_of_fmt() {
     let mut client = session(ugly);
     let params = json!({ "textDocument": { "uri": URI }, "options": { "tabSize": 4, "insertSpaces": true } });
     let edits = client.request("textDocument/formatting", params.clone());
-    let directory = tempfile::tempdir().expect("a directory");
+    let directory = directory();
     let file = directory.path().join("ugly.ded");
-    fs::write(&file, ugly).expect("a file can be written");
+    write_file(&file, ugly);
     let output = Command::new(env!("CARGO_BIN_EXE_watershed"))
         .arg("fmt")
         .arg(file)
@@ -375,9 +376,9 @@ fn apply(text: &str, edits: &Value) -> String {
 
 #[test]
 fn the_code_lens_opens_the_answer() {
-    let directory = tempfile::tempdir().expect("a directory");
+    let directory = directory();
     let file = directory.path().join("register.ded");
-    fs::write(&file, "nodes n;\n").expect("a file can be written");
+    write_file(&file, "nodes n;\n");
     let uri = uri(&file);
     let mut capabilities = full_capabilities();
     capabilities["window"] = json!({ "showDocument": { "support": true } });
@@ -412,12 +413,8 @@ fn the_code_lens_opens_the_answer() {
         .and_then(|uri| uri.strip_prefix("file://"))
         .map(PathBuf::from);
     let page = page.expect("a file");
-    assert!(fs::read_to_string(&page).expect("a page").contains("write(blue) from c2 first"));
-    assert_eq!(
-        fs::read_to_string(&file).expect("the file"),
-        "nodes n;\n",
-        "a file of the user has changed"
-    );
+    assert!(read_text(&page).contains("write(blue) from c2 first"));
+    assert_eq!(read_text(&file), "nodes n;\n", "a file of the user has changed");
     assert_eq!(fs::read_dir(directory.path()).expect("a directory").count(), 1, "a file was added");
     fs::remove_dir_all(page.parent().expect("a directory")).expect("it can be deleted");
 
@@ -429,10 +426,10 @@ fn the_code_lens_opens_the_answer() {
 /// Makes each of the first calls to the file system fail, also in the process of the check.
 #[test]
 fn file_errors_do_not_end_the_session() {
-    let directory = tempfile::tempdir().expect("a directory");
+    let logs = directory();
+    let directory = directory();
     let file = directory.path().join("register.ded");
-    fs::write(&file, REGISTER).expect("a file can be written");
-    let logs = tempfile::tempdir().expect("a directory");
+    write_file(&file, REGISTER);
     let mut failures = 0;
     for failing in 1..=12 {
         let log = logs.path().join(failing.to_string());
@@ -455,7 +452,7 @@ fn file_errors_do_not_end_the_session() {
         }
         client.codes(&uri(&file));
         assert_eq!(client.end(), Some(0));
-        assert_eq!(fs::read_to_string(&file).expect("the file"), REGISTER);
+        assert_eq!(read_text(&file), REGISTER);
     }
     assert!(failures > 3, "only {failures} checks failed");
 }
@@ -513,33 +510,15 @@ fn wrong_messages_do_not_end_the_session() {
     assert_eq!(client.wait(), Some(1), "the client closed the connection without `shutdown`");
 }
 
-/// Returns all programs below a folder of the repository.
-fn programs(folder: &str) -> Vec<PathBuf> {
-    let mut files: Vec<PathBuf> = Vec::new();
-    let mut directories = vec![root().join(folder)];
-    while let Some(directory) = directories.pop() {
-        for entry in fs::read_dir(directory).expect("a directory") {
-            let path = entry.expect("an entry").path();
-            if path.is_dir() {
-                directories.push(path);
-            } else if path.extension().is_some_and(|end| end == "ded") {
-                files.push(path);
-            }
-        }
-    }
-    files.sort();
-    files
-}
-
 /// Sends each request about every place of all programs, with cuts in the text as they occur while
 /// typing.
 #[test]
 fn no_text_causes_an_internal_error() {
     let mut client = session("");
-    let files = programs("tests/corpus");
+    let files = corpus_files();
     let mut answers = 0;
     for (number, file) in files.iter().enumerate().step_by(support::seeds::size(27, 9)) {
-        let text = fs::read_to_string(file).expect("a program");
+        let text = read_text(file);
         let cut = text
             .char_indices()
             .map(|(at, _)| at)
@@ -597,7 +576,7 @@ fn tree_sitter() -> Command {
 /// Generates the parser for Tree-sitter, and parses all programs with it.
 #[test]
 fn tree_sitter_parses_all_programs() {
-    let directory = tempfile::tempdir().expect("a directory");
+    let directory = directory();
     let grammar = root().join("tools/editors/tree-sitter");
     for file in ["grammar.js", "tree-sitter.json"] {
         fs::copy(grammar.join(file), directory.path().join(file)).expect("a file can be copied");
@@ -609,7 +588,8 @@ fn tree_sitter_parses_all_programs() {
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     let parse = tree_sitter()
         .args(["parse", "--quiet"])
-        .args(["tests/corpus", "benchmarks/proofs"].into_iter().flat_map(programs))
+        .args(corpus_files())
+        .args(files_below(&root().join("benchmarks/proofs"), "ded"))
         .current_dir(directory.path())
         .env("XDG_CACHE_HOME", directory.path())
         .output();

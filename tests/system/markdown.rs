@@ -3,9 +3,9 @@
 
 pub(crate) mod links;
 
-use std::fs;
 use std::path::Path;
 use support::command::shell;
+use support::repository::write_file;
 
 /// A fenced block of a page.
 pub(crate) struct Block {
@@ -99,8 +99,7 @@ pub(crate) fn run_all(page: &str, directory: &Path) -> (String, usize) {
         } else {
             text.push_str(&block.text);
             if let Some(name) = block.file() {
-                fs::write(directory.join(name), &block.text)
-                    .expect("a file of the page can be written");
+                write_file(directory.join(name), &block.text);
             }
         }
         text.push_str("```\n");

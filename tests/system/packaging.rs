@@ -6,7 +6,8 @@
 use serde_json::Value;
 use std::fs;
 use std::path::Path;
-use support::command::shell;
+use support::command::{directory, shell};
+use support::repository::write_file;
 
 const ROOT: &str = env!("CARGO_MANIFEST_DIR");
 const CONFLUENT: &str = "nodes a;\noutput p;\nq(#a);\np() :- q();\n";
@@ -27,9 +28,9 @@ fn report(directory: &Path, arguments: &str) -> (String, i32, Option<Vec<Value>>
 #[test]
 #[cfg_attr(not(feature = "z3"), ignore = "a machine without Z3 may have no Python")]
 fn unmet_expectation_fails_with_a_report_and_an_escaped_annotation() {
-    let directory = tempfile::tempdir().expect("a directory");
+    let directory = directory();
     let program = format!("{CONFLUENT}// expect: inconclusive\n");
-    fs::write(directory.path().join("a, b\n::c.ded"), program).expect("a program");
+    write_file(directory.path().join("a, b\n::c.ded"), program);
     let (printed, exit, results) = report(directory.path(), ".");
     assert_eq!(
         printed,
@@ -42,9 +43,8 @@ fn unmet_expectation_fails_with_a_report_and_an_escaped_annotation() {
 #[test]
 #[cfg_attr(not(feature = "z3"), ignore = "a machine without Z3 may have no Python")]
 fn only_a_passed_test_leaves_an_empty_report() {
-    let directory = tempfile::tempdir().expect("a directory");
-    fs::write(directory.path().join("a.ded"), format!("{CONFLUENT}// expect: confluent\n"))
-        .expect("a program");
+    let directory = directory();
+    write_file(directory.path().join("a.ded"), format!("{CONFLUENT}// expect: confluent\n"));
     for wrong in ["missing.ded", ". --no-such-option"] {
         assert_eq!(report(directory.path(), "."), (String::new(), 0, Some(Vec::new())));
         let (printed, exit, results) = report(directory.path(), wrong);
@@ -65,7 +65,7 @@ fn only_the_current_version_has_release_notes() {
 /// Runs the line of `make install` that calls cargo, with the build script in place of cargo.
 #[test]
 fn an_installed_binary_looks_for_libraries_only_beside_itself() {
-    let directory = tempfile::tempdir().expect("a directory");
+    let directory = directory();
     let at = directory.path().display();
     let run = |command: &str| {
         let (printed, exit) = shell(command, 0, Path::new(ROOT));

@@ -3,9 +3,8 @@
 #![cfg(unix)]
 
 use serde_json::Value;
-use std::fs;
 use support::command::{directory_with_programs, file, shell};
-use support::repository::root;
+use support::repository::{read_text, root};
 
 /// The variable that makes these tests fail if a reader is missing.
 const REQUIRE: &str = "WATERSHED_REQUIRE_READERS";
@@ -59,7 +58,7 @@ fn sarif_follows_its_schema_and_places_each_result_in_a_file() {
     if !is_installed("test -f target/sarif-schema.json") {
         return;
     }
-    let schema = fs::read_to_string(root().join("target/sarif-schema.json")).expect("the schema");
+    let schema = read_text(root().join("target/sarif-schema.json"));
     // Its pattern for the names of languages has a stray bracket.
     let schema: Value = serde_json::from_str(&schema.replace("{2}]?$", "{2}$")).expect("JSON");
     let validator = jsonschema::validator_for(&schema).expect("a valid schema");

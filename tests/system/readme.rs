@@ -7,17 +7,16 @@
 #![cfg(unix)]
 
 use crate::markdown;
-use std::fs;
 use support::command::{directory_with_programs, shell};
 use support::golden::{compare, timeless};
-use support::repository::{PROGRAM_FOLDERS, root};
+use support::repository::{PROGRAM_FOLDERS, read_text, root};
 
 #[test]
 #[cfg_attr(not(feature = "z3"), ignore = "some of its answers need the solver")]
 fn readme_shows_what_its_commands_print() {
     let root = root();
     let page = root.join("README.md");
-    let written = fs::read_to_string(&page).expect("README.md");
+    let written = read_text(&page);
     let directory = directory_with_programs();
 
     let (printed, commands) = markdown::run_all(&written, directory.path());
@@ -28,7 +27,7 @@ fn readme_shows_what_its_commands_print() {
 #[test]
 fn programs_of_the_readme_have_no_warnings() {
     let root = root();
-    let page = fs::read_to_string(root.join("README.md")).expect("README.md");
+    let page = read_text(root.join("README.md"));
     let is_program = |word: &&str| {
         PROGRAM_FOLDERS.iter().any(|folder| word.starts_with(folder)) && word.ends_with(".ded")
     };

@@ -7,6 +7,8 @@ use serde_json::{Value, json};
 use std::io::{BufRead as _, BufReader, Read as _, Write as _};
 use std::net::TcpStream;
 use std::process::{Child, Command, Stdio};
+use support::command::{directory, path_argument};
+use support::repository::read_text;
 
 /// A program with infinitely many states.
 const ENDLESS: &str =
@@ -126,8 +128,8 @@ fn idle_connections_do_not_stall_a_request() {
 
 #[test]
 fn requests_neither_read_nor_write_files() {
-    let directory = tempfile::tempdir().expect("a directory");
-    let path = |name: &str| directory.path().join(name).display().to_string();
+    let directory = directory();
+    let path = |name: &str| path_argument(directory.path(), name);
     std::fs::create_dir(path("lib")).expect("a directory");
     let texts = [
         ("main.ded", "include \"./lib/rules.ded\";"),
@@ -170,15 +172,13 @@ fn requests_neither_read_nor_write_files() {
     let answer = served
         .ask(&json!({ "files": [["a.ded", "p(#a, ?v);"]], "options": { "valuation": valuation } }));
     assert!(answer["verdict"].is_null() && !answer.to_string().contains("swordfish"), "{answer}");
-    texts.iter().for_each(|(name, text)| {
-        assert_eq!(std::fs::read_to_string(path(name)).expect("a file"), *text)
-    });
+    texts.iter().for_each(|(name, text)| assert_eq!(read_text(path(name)), *text));
 }
 
 #[test]
 fn the_page_starts_with_the_files_and_options_of_the_command_line() {
-    let directory = tempfile::tempdir().expect("a directory");
-    let path = |name: &str| directory.path().join(name).display().to_string();
+    let directory = directory();
+    let path = |name: &str| path_argument(directory.path(), name);
     let (model, goal) = (path("model.ded"), path("goal.ded"));
     let rules = "nodes a, b; const n = 1; go(#a)@1; m(#b, n)@async :- go(); keep m;";
     std::fs::write(&model, rules).expect("written");

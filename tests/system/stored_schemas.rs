@@ -5,8 +5,8 @@
 
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
-use support::command::watershed;
-use support::repository::root;
+use support::command::json_answer;
+use support::repository::{read_text, root};
 
 /// The types of each field, by a path such as `check.witness.schedules[].stem`.
 type Fields = BTreeMap<String, BTreeSet<String>>;
@@ -75,9 +75,9 @@ fn broken_fields(released: &Value, later: &Value) -> Vec<String> {
 
 #[test]
 fn no_field_disappears_or_changes_its_type_under_the_same_number() {
-    let report = watershed(&["explain", "E0101", "--format", "json"]).json();
+    let report = json_answer(&["explain", "E0101"]);
     let path = root().join(format!("tests/golden/stored/schema-{}.json", report["schema"]));
-    let text = std::fs::read_to_string(path).expect("a schema with this number");
+    let text = read_text(path);
     let released: Value = serde_json::from_str(&text).expect("JSON");
     assert!(fields(&released).contains_key("check.witness.fact"));
     assert_eq!(broken_fields(&released, &watershed::schema::schema().to_value()), [""; 0]);

@@ -12,7 +12,7 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use support::repository::{files_below, root};
+use support::repository::{files_below, read_text, root};
 
 /// A source file of the root package or of a crate.
 struct Source {
@@ -39,7 +39,7 @@ const BUILD_SCRIPTS: [&str; 2] = ["src/apps/cli/build.rs", "src/engines/smt/buil
 
 fn sources() -> Vec<Source> {
     let source = |file: String| {
-        let text = fs::read_to_string(root().join(&file)).expect("a readable file");
+        let text = read_text(root().join(&file));
         Source { file, text }
     };
     // Build scripts and tests are not part of the tool.
@@ -444,7 +444,7 @@ fn pages_name_existing_files() {
     ];
     let mut findings = Vec::new();
     for page in pages() {
-        let text = fs::read_to_string(root().join(&page)).expect("a readable page");
+        let text = read_text(root().join(&page));
         let folder = root().join(&page).parent().expect("a folder").to_path_buf();
         // A link starts at the folder of its page, and a path in a code span at the root of the
         // repository.
@@ -470,7 +470,7 @@ fn pages_name_existing_files() {
 
 #[test]
 fn each_mechanism_is_needed_by_a_row_of_the_survey() {
-    let baseline = fs::read_to_string(root().join("benchmarks/survey/baseline.tsv")).expect("rows");
+    let baseline = read_text(root().join("benchmarks/survey/baseline.tsv"));
     let cells = baseline.lines().filter_map(|line| line.split('\t').nth(2));
     let needed: BTreeSet<&str> = cells.flat_map(str::split_whitespace).collect();
     let names = Mechanism::ALL.iter().map(|mechanism| mechanism.name());

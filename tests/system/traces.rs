@@ -2,8 +2,9 @@
 //! the search can yield another run.
 
 use rayon::prelude::*;
-use support::command::{watershed, with_input};
+use support::command::{directory, path_argument, watershed, with_input};
 use support::load::allowing_slips;
+use support::repository::{read_text, write_file};
 use support::seeds;
 
 /// The arguments of `check`, the most lines that its trace may take, and what it must name. A `*`
@@ -182,7 +183,7 @@ fn real_bugs_are_named_within_ten_reasons() {
         let arguments: Vec<&str> = command.split(' ').collect();
         let answer = watershed(&arguments).stdout;
         let verbose = watershed(&[&arguments[..], &["-v"]].concat()).stdout;
-        check_form(&answer, &verbose, &std::fs::read_to_string(arguments[1]).expect("a program"));
+        check_form(&answer, &verbose, &read_text(arguments[1]));
         let trace = trace_of(&answer);
         assert!(trace.lines().count() <= max_lines, "{answer}");
         let (opening, reasons, steps) = parts(&answer);
@@ -213,8 +214,7 @@ fn the_faulty_rule_of_a_liveness_mutant_is_named() {
         let [model, options, right, wrong, phrase] = Vec::from_iter(mutant.split('|'))[..] else {
             panic!("{mutant}")
         };
-        let model = std::fs::read_to_string(format!("tests/system/traces/models/{model}.ded"))
-            .expect("a model");
+        let model = read_text(format!("tests/system/traces/models/{model}.ded"));
         let (before, after) = model.split_once(right).expect("the text to replace");
         let arguments = Vec::from_iter(
             ["check", "-", "--threads=1"].into_iter().chain(options.split_whitespace()),
@@ -580,7 +580,7 @@ fn traces_say_nothing_that_is_false_of_the_run() {
 
 #[test]
 fn programs_with_named_messages_can_be_rewritten() {
-    let log = std::fs::read_to_string("tests/corpus/reclamation/broadcast.ded").expect("a program");
+    let log = read_text("tests/corpus/reclamation/broadcast.ded");
     let race =
         "nodes a, b; output o; go(#a)@1; msg(#b, 1, x)@async :- go(#a); n(#b)@async :- go(#a);
         got(X) :- msg(X, _); o() :- n(), notin got(1); keep got, o;";
@@ -594,8 +594,8 @@ fn programs_with_named_messages_can_be_rewritten() {
 fn a_replayed_witness_explains_the_property_that_it_claims() {
     let program =
         "nodes a; e(#a, 1)@1; f(#a, 2)@1; x() :- e(1); y() :- f(2); reachable x; never y;";
-    let directory = tempfile::tempdir().expect("a directory");
-    let file = directory.path().join("runs.json").display().to_string();
+    let directory = directory();
+    let file = path_argument(directory.path(), "runs.json");
     with_input(&["check", "-", "--witness", &file], program);
     let answer = with_input(&["replay", "-", "--schedule", &file], program).stdout;
     assert!(answer.contains("y() :- f(2);"), "{answer}");
@@ -603,7 +603,7 @@ fn a_replayed_witness_explains_the_property_that_it_claims() {
 
 #[test]
 fn reasons_reach_the_guard_of_an_input() {
-    let lock = std::fs::read_to_string("tests/proofs/invariants/rw-lock.ded").expect("a program");
+    let lock = read_text("tests/proofs/invariants/rw-lock.ded");
     let answer = with_input(
         &["check", "-"],
         &lock.replace("notin holder(_, _);", "notin holder(_, write);"),
@@ -617,7 +617,7 @@ fn reasons_reach_the_guard_of_an_input() {
 
 #[test]
 fn reasons_quote_a_broadcast_that_skips_a_peer_and_a_rule_that_drops_a_message() {
-    let store = std::fs::read_to_string("examples/intro.ded").expect("a program");
+    let store = read_text("examples/intro.ded");
     let answer = with_input(&["check", "-"], &store.replace("R != N", "R > N")).stdout;
     assert!(
         has_phrase(&answer, "sends no update*needs R > N") && answer.contains("R > N;"),
@@ -635,7 +635,7 @@ fn reasons_quote_a_broadcast_that_skips_a_peer_and_a_rule_that_drops_a_message()
 
 #[test]
 fn logs_get_no_generated_relation_and_no_advice_that_fails() {
-    let directory = tempfile::tempdir().expect("a directory");
+    let directory = directory();
     let log = directory.path().join("log");
     let put = r#"{"node":"a","input":["put(k)","put(2)"]} {"node":"b","received":["m(k)","m(2)"]} {"node":"b"}"#;
     let fired = r#"{"node":"a","received":"t()"} {"node":"a","received":"t()"}"#;
@@ -646,7 +646,7 @@ fn logs_get_no_generated_relation_and_no_advice_that_fails() {
         ("timer t; t()@async :- put(_);", fired, "refused", "--duplications"),
         ("", sent, "refused", "m_sent"),
     ] {
-        std::fs::write(&log, lines.replace("} ", "}\n")).expect("a log");
+        write_file(&log, lines.replace("} ", "}\n"));
         let program = format!("nodes a, b; put(#a, 1)@1; once m(#b, X)@async :- put(X); {rules}");
         let answer = with_input(&["conform", "-", log.to_str().expect("UTF-8")], &program).stdout;
         assert!(answer.starts_with(verdict) && !answer.contains(wrong), "{rules}\n{answer}");

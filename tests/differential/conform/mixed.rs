@@ -82,7 +82,7 @@ fn random_run(program: &Program, random: &mut ChaCha8Rng) -> Vec<StepRecord> {
 fn violates(simulation: &mut Simulation<'_>, record: &StepRecord) -> bool {
     let program = simulation.program();
     let snapshot = simulation.whole_snapshot(VisibleNodes::All).ok().flatten().unwrap_or_default();
-    let observed = snapshot.iter().filter(|fact| program.relation(fact.relation).observer);
+    let observed = snapshot.iter().filter(|fact| program.is_observer(fact.relation));
     observed
         .chain(&record.derived)
         .any(|fact| program.never_relations().any(|never| never == fact.relation))
@@ -281,8 +281,7 @@ fn log_of(
         if options.has_sends {
             let sent =
                 record.sent.iter().filter(|message| program.is_message(message.fact.relation));
-            line["sent"] =
-                sent.map(|message| program.show_fact(message.node, &message.fact)).collect();
+            line["sent"] = sent.map(|message| message.show(program)).collect();
         }
         let logs_timer = options.has_timers
             && record.delivered.iter().any(|one| program.is_timer(one.fact.relation));

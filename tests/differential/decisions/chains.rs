@@ -1,6 +1,6 @@
 //! Checks each statement of a chain against the records of a replay, without evaluating any rule.
 
-use dedalus::program::{Fact, Fault, LocatedFact, Program, RelationKind};
+use dedalus::program::{Fact, LocatedFact, Program, RelationKind};
 use semantics::{LassoRun, StepRecord};
 use witness::trace::{Deed, TraceChain};
 
@@ -32,9 +32,9 @@ pub(super) fn check(
 /// Returns whether a step does something with a fact, whose first value is its location.
 fn does(program: &Program, step: &StepRecord, deed: Deed, located: &Fact) -> bool {
     let Some(node) = program.node_of(located.values[0]) else { return false };
-    let fact = Fact { relation: located.relation, values: located.values[1..].into() };
+    let fact = located.without_location();
     let message = LocatedFact { node, fact: fact.clone() };
-    let restarts = step.faults.contains(&Fault::Restart);
+    let restarts = step.restarts();
     // The record has only what survives a fault of the node.
     let is_carried = step.carried.contains(&fact);
     let is_written = is_carried || restarts || step.crashes();

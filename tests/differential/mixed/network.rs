@@ -3,7 +3,7 @@
 //! A run of the machine is replayed, which would notice a message that arrives too early. This test
 //! also notices one that is held back for no reason.
 
-use dedalus::program::{Fact, Fault, LocatedFact, NodeId, Program};
+use dedalus::program::{Fact, LocatedFact, NodeId, Program};
 use machine::SchedulingPolicy;
 use network::{Network, Outgoing};
 use semantics::budget::Budget;
@@ -34,7 +34,7 @@ fn apply(network: &mut Network<'_, Fact>, program: &Program, step: u32, record: 
         ..Outgoing::new(sent.node, Some(sent.fact.relation), sent.fact.clone())
     };
     network.send(node, step, &Vec::from_iter(record.sent.iter().map(describe)));
-    if record.faults.contains(&Fault::Restart) {
+    if record.restarts() {
         network.restart(node);
     }
     network.cancel_timers(node, |timer| record.cancelled.contains(&timer.message));

@@ -6,7 +6,7 @@ use rand::{RngExt, SeedableRng};
 use serde_json::Value;
 use std::collections::BTreeSet;
 use support::campaign::{Tally, each_seed};
-use support::command::{directory, file, strings, with_input};
+use support::command::{directory, file_argument, strings, with_input};
 use support::generators::mixed::{self, Feature};
 use support::load::allowing_slips;
 use support::oracles::mixed::judge;
@@ -87,8 +87,7 @@ fn check_equiv(seed: u64, tally: &mut Tally) -> Result<(), String> {
     let second = variant(&first, seed);
 
     let directory = directory();
-    let path =
-        file(directory.path(), "second.ded", &allowing_slips(&second.text())).display().to_string();
+    let path = file_argument(directory.path(), "second.ded", &allowing_slips(&second.text()));
     let is_refinement = seed % 2 == 1;
     let mut arguments = vec!["-".to_string(), "--".to_string(), path];
     if is_refinement {

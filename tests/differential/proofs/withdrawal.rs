@@ -8,6 +8,7 @@ use prover::theory::RUNS;
 use semantics::budget::Budget;
 use std::sync::Arc;
 use support::generators::proof_samples::Sample;
+use support::repository::read_text;
 use verify::{Plan, Problem, Verdict, decide};
 
 fn read(text: &str) -> Sample {
@@ -15,8 +16,7 @@ fn read(text: &str) -> Sample {
 }
 
 fn case(name: &str) -> String {
-    std::fs::read_to_string(format!("{}/tests/golden/{name}.ded", env!("CARGO_MANIFEST_DIR")))
-        .expect("a file")
+    read_text(format!("{}/tests/golden/{name}.ded", env!("CARGO_MANIFEST_DIR")))
 }
 
 /// Returns why the proof that a wrong analysis leads to is withdrawn.

@@ -13,6 +13,7 @@ use std::num::NonZeroUsize;
 use std::path::PathBuf;
 use std::process::Command;
 use std::time::Duration;
+use support::command::directory;
 use support::load::Source;
 use support::repository::root;
 use support::seeds;
@@ -82,7 +83,7 @@ fn threads_do_not_change_an_answer_or_the_work_of_a_job() {
 
 #[test]
 fn the_command_saves_the_search_on_tables_at_a_limit() {
-    let directory = tempfile::tempdir().expect("a directory");
+    let directory = directory();
     let file = directory.path().join("search");
     // Only a large search reaches a limit on memory.
     let (program, limit) = seeds::size(
@@ -98,7 +99,7 @@ fn the_command_saves_the_search_on_tables_at_a_limit() {
 
 #[test]
 fn a_resumed_search_for_fair_runs_ends_like_an_unbroken_one() {
-    let directory = tempfile::tempdir().expect("a directory");
+    let directory = directory();
     let program = "dynamo.ded --no-theorems";
     let saved = format!("{program} --checkpoint {}", directory.path().join("search").display());
     for limit in [3_000, 10_000] {
@@ -121,7 +122,7 @@ fn a_resumed_search_on_tables_ends_like_an_unbroken_one() {
     for name in ["../../examples/raft.ded", "multi-paxos.ded"] {
         let read = Source::file(folder().join(name)).read();
         let program = Program { outputs: Vec::new(), ..read.program.expect("a program").0 };
-        let directory = tempfile::tempdir().expect("a directory");
+        let directory = directory();
         let search = |file: &str, max_states: usize| {
             let checkpoints = Checkpoints::open(&directory.path().join(file), &[], Duration::MAX)
                 .expect("a file");

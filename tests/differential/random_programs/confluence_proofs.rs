@@ -58,10 +58,7 @@ pub(super) fn what_is_proved_is_confluent(model: &Model, tally: &mut Tally) -> R
     tally.count_if(settled, "proved, explored to the end");
     if contested {
         let fact = &found.contested[0];
-        return Err(format!(
-            "proved, and {} is contested",
-            program.show_fact(fact.node, &fact.fact)
-        ));
+        return Err(format!("proved, and {} is contested", fact.show(&program)));
     }
     Ok(())
 }

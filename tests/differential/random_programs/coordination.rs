@@ -52,8 +52,7 @@ fn in_full(model: &Model, tally: &mut Tally) -> Result<(), String> {
         tally.count("a rule errs");
         return Ok(());
     };
-    let expected: BTreeSet<String> =
-        expected.iter().map(|fact| program.show_fact(fact.node, &fact.fact)).collect();
+    let expected: BTreeSet<String> = expected.iter().map(|fact| fact.show(&program)).collect();
     let Some(found) = check_full_rewrite(
         &program,
         &analysis,

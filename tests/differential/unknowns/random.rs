@@ -252,6 +252,16 @@ fn compare(open: &OpenProgram, seed: u64, tally: &mut Tally) -> Result<(), Strin
     Ok(())
 }
 
+/// Like [`compare`] for a generated program, whose text it adds to an error.
+fn compare_program(
+    program: (String, ResolveOptions),
+    seed: u64,
+    tally: &mut Tally,
+) -> Result<(), String> {
+    let (text, open) = read(program);
+    compare(&open, seed, tally).map_err(|why| format!("{why}\n{text}"))
+}
+
 /// A counterexample ends a search, so it does not rule out an error or a violation behind it.
 fn agrees(claim: Verdict, truth: &Truth) -> bool {
     match (claim, truth) {
@@ -266,10 +276,8 @@ fn agrees(claim: Verdict, truth: &Truth) -> bool {
 #[test]
 #[cfg_attr(not(feature = "z3"), ignore = "needs Z3")]
 fn all_valuations_of_a_case_have_its_verdict() {
-    let tally = each_seed(seeds::size(30, 60), |seed, tally| {
-        let (text, open) = read(program(seed));
-        compare(&open, seed, tally).map_err(|why| format!("{why}\n{text}"))
-    });
+    let tally =
+        each_seed(seeds::size(30, 60), |seed, tally| compare_program(program(seed), seed, tally));
     tally.share("with an error").at_most(1, 5);
     tally.share("inconclusive").at_most(1, 20);
     tally.share("with several merged cases").at_least(1, 4);
@@ -279,8 +287,7 @@ fn all_valuations_of_a_case_have_its_verdict() {
 #[cfg_attr(not(feature = "z3"), ignore = "needs Z3")]
 fn the_cases_are_right_for_terms_for_sets() {
     let tally = each_seed(seeds::size(20, 60), |seed, tally| {
-        let (text, open) = read(program_with_sets(seed));
-        compare(&open, seed, tally).map_err(|why| format!("{why}\n{text}"))
+        compare_program(program_with_sets(seed), seed, tally)
     });
     tally.share("with several merged cases").at_least(1, 5);
 }
@@ -289,8 +296,7 @@ fn the_cases_are_right_for_terms_for_sets() {
 #[cfg_attr(not(feature = "z3"), ignore = "needs Z3")]
 fn the_cases_are_right_for_ranges_with_unknown_ends() {
     let tally = each_seed(seeds::size(20, 60), |seed, tally| {
-        let (text, open) = read(program_with_ranges(seed));
-        compare(&open, seed, tally).map_err(|why| format!("{why}\n{text}"))
+        compare_program(program_with_ranges(seed), seed, tally)
     });
     tally.share("with several merged cases").at_least(1, 5);
 }

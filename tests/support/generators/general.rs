@@ -55,11 +55,7 @@ pub fn program(seed: u64, fragment: Fragment) -> Model {
         hash,
         nodes: (1..=nodes).map(|n| Constant::Symbol(format!("n{n}"))).collect(),
         declared: rng.random_bool(0.7),
-        outputs: Vec::new(),
-        nevers: Vec::new(),
-        finally: Vec::new(),
-        facts: Vec::new(),
-        rules: Vec::new(),
+        ..Model::default()
     };
     let mut generator =
         Generator { rng, model, relations: Vec::new(), up: 0, fragment, once: false };

@@ -35,11 +35,7 @@ pub fn program(seed: u64) -> Model {
         hash: rng.random_bool(0.7),
         nodes: (1..=nodes).map(|n| Constant::Symbol(format!("n{n}"))).collect(),
         declared: true,
-        outputs: Vec::new(),
-        nevers: Vec::new(),
-        finally: Vec::new(),
-        facts: Vec::new(),
-        rules: Vec::new(),
+        ..Model::default()
     };
     let mut generator = Generator { rng, model, relations: Vec::new(), values: Vec::new() };
     generator.build();

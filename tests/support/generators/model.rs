@@ -75,7 +75,7 @@ pub struct Fact {
 }
 
 /// A whole program.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Model {
     /// Whether locations are written with `#`, and not as first columns.
     pub hash: bool,

@@ -36,11 +36,7 @@ pub fn program(seed: u64) -> Model {
         hash: rng.random_bool(0.8),
         nodes: vec![Constant::symbol("n1"), Constant::symbol("n2")],
         declared: true,
-        outputs: Vec::new(),
-        nevers: Vec::new(),
-        finally: Vec::new(),
-        facts: Vec::new(),
-        rules: Vec::new(),
+        ..Model::default()
     };
     let mut generator = Generator { rng, model, readable: Vec::new() };
     generator.build();
@@ -58,6 +54,11 @@ impl Generator {
 
     fn rule(&mut self, when: When, head: Atom, body: Vec<Literal>) {
         self.model.rules.push(Rule { head, when, body, at: None, located: false });
+    }
+
+    fn persist(&mut self, relation: &str) {
+        let atom = here(relation, var("X"));
+        self.rule(When::Next, atom.clone(), vec![Literal::Positive(atom)]);
     }
 
     fn build(&mut self) {
@@ -109,11 +110,7 @@ impl Generator {
             vec![Literal::Positive(here(&source, var("X")))],
         );
         if self.chance(25) {
-            self.rule(
-                When::Next,
-                here(name, var("X")),
-                vec![Literal::Positive(here(name, var("X")))],
-            );
+            self.persist(name);
         }
         self.readable.push(name.to_string());
     }
@@ -184,11 +181,7 @@ impl Generator {
         let (message, other) = (self.pick(&readable), self.pick(&readable));
         let when = self.pick(&[When::Now, When::Next]);
         if self.chance(70) {
-            self.rule(
-                When::Next,
-                here(state, var("X")),
-                vec![Literal::Positive(here(state, var("X")))],
-            );
+            self.persist(state);
         }
         for sign in [true, false] {
             if self.chance(90) {
@@ -212,11 +205,7 @@ impl Generator {
             self.rule(When::Next, here(state, var("X")), body);
         }
         if self.chance(30) {
-            self.rule(
-                When::Next,
-                here(state, var("X")),
-                vec![Literal::Positive(here(state, var("X")))],
-            );
+            self.persist(state);
         }
     }
 
@@ -244,11 +233,7 @@ impl Generator {
         };
         self.rule(When::Async, atom("a", at("n1"), vec![var("X")]), body);
         if self.chance(50) {
-            self.rule(
-                When::Next,
-                here("a", var("X")),
-                vec![Literal::Positive(here("a", var("X")))],
-            );
+            self.persist("a");
             self.model.outputs.push("a".to_string());
         } else {
             for source in ["a", "b"] {

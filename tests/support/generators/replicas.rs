@@ -87,7 +87,7 @@ const CHANGES: [(&str, &str); 10] = [
 ];
 
 /// Returns a line with one of the `changes`, with a literal more or less, or an empty one.
-pub(super) fn mistaken(
+fn mistaken(
     line: &str,
     changes: &[(&str, &str)],
     conditions: &[&'static str],
@@ -104,6 +104,19 @@ pub(super) fn mistaken(
     }
 }
 
+/// Replaces up to two lines with [`mistaken`] ones.
+pub(super) fn add_mistakes(
+    lines: &mut [String],
+    changes: &[(&str, &str)],
+    conditions: &[&'static str],
+    random: &mut ChaCha8Rng,
+) {
+    for _ in 0..random.random_range(..3u8) {
+        let at = random.random_range(..lines.len());
+        lines[at] = mistaken(&lines[at], changes, conditions, random);
+    }
+}
+
 pub(super) fn pick(options: &[&'static str], random: &mut ChaCha8Rng) -> &'static str {
     options.choose(random).expect("an option")
 }
@@ -117,10 +130,7 @@ pub fn sample(seed: u64) -> Sample {
         let state = if parts[0].starts_with("lattice s") { "exact s(K, X)" } else { "s(K, X)" };
         let mut lines: Vec<String> =
             parts.join("\n").replace("STATE", state).lines().map(String::from).collect();
-        for _ in 0..random.random_range(..3u8) {
-            let at = random.random_range(..lines.len());
-            lines[at] = mistaken(&lines[at], &CHANGES, &CONDITIONS, random);
-        }
+        add_mistakes(&mut lines, &CHANGES, &CONDITIONS, random);
         let mut text = lines.join("\n");
         let helpers = [
             ("odd(", "odd(#r1);"),

@@ -2,7 +2,7 @@
 //! that only improves, often with a random mistake. Each rule is on a line of its own.
 
 use super::proof_samples::Sample;
-use super::replicas::{mistaken, pick};
+use super::replicas::{add_mistakes, pick};
 use model::FaultOptions;
 use rand::rngs::ChaCha8Rng;
 use rand::{RngExt as _, SeedableRng as _};
@@ -146,10 +146,7 @@ pub fn sample(seed: u64) -> Sample {
     loop {
         let rules = format!("{}\n{}", pick(&DELIVERY, random), family(random));
         let mut lines = Vec::from_iter(rules.lines().map(String::from));
-        for _ in 0..random.random_range(..3u8) {
-            let at = random.random_range(..lines.len());
-            lines[at] = mistaken(&lines[at], &CHANGES, &CONDITIONS, random);
-        }
+        add_mistakes(&mut lines, &CHANGES, &CONDITIONS, random);
 
         let rules = lines.join("\n");
         let sample = Sample::read(format!("{NETWORK}\n{rules}"), FaultOptions::default());

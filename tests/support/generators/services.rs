@@ -2,7 +2,7 @@
 //! often with a random mistake. Each rule is on a line of its own.
 
 use super::proof_samples::Sample;
-use super::replicas::{mistaken, pick};
+use super::replicas::{add_mistakes, pick};
 use model::FaultOptions;
 use rand::rngs::ChaCha8Rng;
 use rand::{RngExt as _, SeedableRng as _};
@@ -127,10 +127,7 @@ fn random_rules(random: &mut ChaCha8Rng) -> String {
     let parts = [&SOURCES[..], &TABLES, &RETRIES, &HANDLERS, &[CHANNELS]]
         .map(|options| pick(options, random));
     let mut lines = Vec::from_iter(parts.join("\n").lines().map(String::from));
-    for _ in 0..random.random_range(..3u8) {
-        let index = random.random_range(..lines.len());
-        lines[index] = mistaken(&lines[index], &CHANGES, &CONDITIONS, random);
-    }
+    add_mistakes(&mut lines, &CHANGES, &CONDITIONS, random);
     for (atom, definition) in HELPERS {
         if lines.iter().any(|line| line.contains(atom)) {
             lines.push(definition.to_string());

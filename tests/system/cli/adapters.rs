@@ -9,7 +9,7 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::Duration;
 use support::command::{binary, directory, eventually, signal_after};
-use support::repository::root;
+use support::repository::{read_text, root};
 
 /// Returns a command that drives the store of the golden files. `script` gets its path as `$0`.
 fn drive(directory: &Path, options: &str, script: &str) -> Command {
@@ -40,7 +40,7 @@ fn a_hanging_adapter_and_its_children_end_with_the_command() {
         let child = command.stdout(Stdio::piped()).spawn().expect("watershed starts");
         let file = directory.path().join("pids");
         assert!(eventually(|| file.exists()), "the adapter has not begun to hang");
-        let pids = fs::read_to_string(file).expect("a list of processes");
+        let pids = read_text(file);
         if let Some(signal) = signal {
             assert!(pids.split_whitespace().all(is_running));
             signal_after(&child, signal, Duration::ZERO);
@@ -62,7 +62,7 @@ fn requests_replies_answers_and_witnesses_validate() {
     let options = "--runs 5 --restarts 1 --format json --witness found.json";
     let script = "tee -a requests | python3 \"$0\" volatile | tee -a replies";
     let output = drive(directory.path(), options, script).output().expect("watershed runs");
-    let read = |name| fs::read_to_string(directory.path().join(name)).expect("a file");
+    let read = |name| read_text(directory.path().join(name));
 
     let mut kinds = BTreeSet::new();
     for (validator, text) in [

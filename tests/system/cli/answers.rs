@@ -1,7 +1,10 @@
 //! Verdicts of `check` and other commands: exit codes, text, JSON and SARIF.
 
 use serde_json::Value;
-use support::command::{corpus, directory, file, strings, watershed, with_input};
+use support::command::{
+    corpus, directory, file_argument, json_answer, strings, watershed, with_input,
+};
+use support::repository::read_text;
 
 const MARRIAGE: &str = "papers/marriage.ded";
 
@@ -101,7 +104,7 @@ fn the_fields_of_the_interface_come_first_and_in_its_order() {
 #[test]
 fn a_theorem_answers_for_all_instances_and_exploring_for_this_one() {
     let file = corpus("broadcast/best-effort-resend.ded");
-    let by_theorem = watershed(&["check", &file, "--format", "json"]).json();
+    let by_theorem = json_answer(&["check", &file]);
     assert_eq!(by_theorem["basis"], "theorem:dedalus+");
     assert_eq!(by_theorem["scope"], "all-instances");
     for arguments in [
@@ -223,7 +226,7 @@ fn sarif_points_at_the_point_of_order_and_at_the_never() {
     let place = &result["locations"][0]["physicalLocation"];
     assert_eq!(place["artifactLocation"]["uri"], "tests/corpus/papers/marriage.ded");
     let line = place["region"]["startLine"].as_u64().expect("a line") as usize;
-    let text = std::fs::read_to_string(corpus(MARRIAGE)).expect("the program");
+    let text = read_text(corpus(MARRIAGE));
     assert!(text.lines().nth(line - 1).is_some_and(|line| line.contains("notin i_do")));
     let index = result["ruleIndex"].as_u64().expect("an index") as usize;
     assert_eq!(run["tool"]["driver"]["rules"][index]["id"], "diffluent");
@@ -252,10 +255,10 @@ fn quiet_is_one_line_and_no_warning() {
         u(#X, N + 1)@next :- u(#X, N), go(#X); // allow: W0213, W0707
         go(#a); output t;";
     let directory = directory();
-    let with = file(directory.path(), "a.ded", &format!("// expect: confluent\n{warned}"));
-    let program = with.to_str().expect("UTF-8");
-    let specification = file(directory.path(), "b.ded", "pre(#X) :- t(#X); post(#X) :- t(#X);");
-    let specification = specification.to_str().expect("UTF-8");
+    let with = file_argument(directory.path(), "a.ded", &format!("// expect: confluent\n{warned}"));
+    let program = &with;
+    let specification =
+        &file_argument(directory.path(), "b.ded", "pre(#X) :- t(#X); post(#X) :- t(#X);");
     for arguments in [
         &["check", program][..],
         &["explore", program, "--max-states", "1"],

@@ -2,6 +2,7 @@
 //! property.
 
 use support::command::{Output, corpus, strings, watershed, with_input};
+use support::repository::read_text;
 
 /// Checks that each `pre` fact eventually has its `post` fact. `columns` are the arguments of both
 /// relations.
@@ -39,8 +40,7 @@ fn verdict(text: &str, columns: &str, options: &str) -> String {
 /// Returns a program of the corpus, without the atoms that only synchronous rounds know. Every
 /// broadcast starts at `a`.
 fn protocol(name: &str) -> String {
-    let text = std::fs::read_to_string(corpus(&format!("faults/{name}.ded")))
-        .expect("a program of the corpus");
+    let text = read_text(corpus(&format!("faults/{name}.ded")));
     text.replace("notin broadcast(N, P)@1", "N != a")
         .replace("crash(N, N, _)", "crashed(N)")
         .replace("crash(R, R, _)", "crashed(R)")

@@ -1,6 +1,7 @@
 //! Ordered channels on the command line (`--network fifo`).
 
-use support::command::{corpus, directory, file, strings, watershed};
+use support::command::{corpus, directory, file_argument, path_argument, strings, watershed};
+use support::repository::read_text;
 
 const SHIPPING: &str = "channels/log-shipping.ded";
 const TWO: &str = "channels/log-shipping-two-primaries.ded";
@@ -33,7 +34,7 @@ fn the_network_decides_the_verdict_and_is_named() {
 #[test]
 fn a_witness_names_its_network_and_the_senders() {
     let directory = directory();
-    let path = directory.path().join("w.json").to_str().expect("UTF-8").to_string();
+    let path = path_argument(directory.path(), "w.json");
     let output = watershed(&["check", &corpus(TWO), "--network", "fifo", "--witness", &path, "-v"]);
     assert_eq!(output.code, Some(1));
     assert!(
@@ -41,7 +42,7 @@ fn a_witness_names_its_network_and_the_senders() {
         "{}",
         output.stdout
     );
-    let text = std::fs::read_to_string(&path).expect("a witness");
+    let text = read_text(&path);
     let json: serde_json::Value = serde_json::from_str(&text).expect("JSON");
     assert_eq!(json["network"], "fifo");
     for (options, network) in
@@ -60,8 +61,8 @@ fn a_witness_names_its_network_and_the_senders() {
     let steps = edited["witness"]["schedules"][0]["stem"].as_array_mut().expect("a stem");
     let step = steps.iter_mut().find(|step| step["from"][0].is_string()).expect("a delivery");
     step["from"][0] = "r".into();
-    let wrong = file(directory.path(), "wrong.json", &edited.to_string());
-    let output = watershed(&["replay", &corpus(TWO), "--schedule", wrong.to_str().expect("UTF-8")]);
+    let wrong = file_argument(directory.path(), "wrong.json", &edited.to_string());
+    let output = watershed(&["replay", &corpus(TWO), "--schedule", &wrong]);
     assert!(output.code == Some(2) && output.stderr.contains("E0706"), "{output:#?}");
 }
 

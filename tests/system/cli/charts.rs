@@ -5,7 +5,7 @@ use regex::Regex;
 use support::command::with_input;
 use support::generators::mixed::text_and_faults;
 use support::load::allowing_slips;
-use support::repository::{files_below, root};
+use support::repository::{files_below, read_text, root};
 
 /// The size of a character in the usual monospace fonts at 12 pixels, and its part above the
 /// baseline.
@@ -93,9 +93,8 @@ fn check(picture: &str, name: &str) -> usize {
 #[test]
 fn the_charts_of_the_book_have_no_overlaps() {
     let pictures = files_below(&root().join("docs/diagrams"), "svg");
-    let count_arrows = |path: &std::path::PathBuf| {
-        check(&std::fs::read_to_string(path).expect("a picture"), &path.display().to_string())
-    };
+    let count_arrows =
+        |path: &std::path::PathBuf| check(&read_text(path), &path.display().to_string());
     assert!(pictures.iter().map(count_arrows).sum::<usize>() >= 80);
 }
 

@@ -2,7 +2,10 @@
 
 use std::process::{Child, Stdio};
 use std::time::{Duration, Instant};
-use support::command::{binary, corpus, directory, file, signal_after, watershed};
+use support::command::{
+    binary, corpus, directory, file, file_argument, path_argument, signal_after, watershed,
+};
+use support::repository::{read_text, write_file};
 use support::seeds;
 
 /// Returns a program that records the order in which messages arrive. The messages are symmetric,
@@ -51,7 +54,7 @@ fn kill_after(child: &mut Child, time: Duration) {
 #[ignore = "slow"]
 fn a_search_that_is_killed_goes_on_to_the_same_answer() {
     let directory = directory();
-    let checkpoint = directory.path().join("kept").display().to_string();
+    let checkpoint = path_argument(directory.path(), "kept");
     let mut kills = 0;
     let programs = [
         ("order", order_recording(7), 250u64),
@@ -60,7 +63,7 @@ fn a_search_that_is_killed_goes_on_to_the_same_answer() {
         ("resent", RESENT.to_string(), 5),
     ];
     for (number, (name, text, wait)) in programs.into_iter().enumerate() {
-        let program = file(directory.path(), &format!("{name}.ded"), &text).display().to_string();
+        let program = file_argument(directory.path(), &format!("{name}.ded"), &text);
         // The sample has every second pair of a program and its reductions.
         let choices = [
             &["--no-reduction"][..],
@@ -104,8 +107,8 @@ fn a_search_that_is_killed_goes_on_to_the_same_answer() {
 #[test]
 fn a_search_that_is_cut_goes_on_with_more() {
     let directory = directory();
-    let checkpoint = directory.path().join("kept").display().to_string();
-    let program = file(directory.path(), "order.ded", &order_recording(7)).display().to_string();
+    let checkpoint = path_argument(directory.path(), "kept");
+    let program = file_argument(directory.path(), "order.ded", &order_recording(7));
     let ask = ["explore", &program, "--format", "json", "--no-reduction"];
     let expected = watershed(&ask);
     let kept = [&ask[..], &["--checkpoint", &checkpoint, "--checkpoint-every", "0"]].concat();
@@ -139,7 +142,7 @@ fn check_ends_early_with_a_checkpoint() {
     for (text, cuts) in
         seeds::sample([(race, ["10000", "50000"]), (with_invariant, ["1000", "50000"])], 2)
     {
-        let program = file(directory.path(), "order.ded", &text).display().to_string();
+        let program = file_argument(directory.path(), "order.ded", &text);
         let ask = ["check", &program, "--format", "json", "--no-reduction"];
         let expected = answer(&watershed(&ask).stdout);
         assert_eq!(
@@ -159,9 +162,9 @@ fn check_ends_early_with_a_checkpoint() {
 #[test]
 fn checkpoints_of_other_questions_are_refused() {
     let directory = directory();
-    let checkpoint = directory.path().join("kept").display().to_string();
-    let program = file(directory.path(), "order.ded", &order_recording(7)).display().to_string();
-    let other = file(directory.path(), "other.ded", &order_recording(6)).display().to_string();
+    let checkpoint = path_argument(directory.path(), "kept");
+    let program = file_argument(directory.path(), "order.ded", &order_recording(7));
+    let other = file_argument(directory.path(), "other.ded", &order_recording(6));
     let keep = ["--no-reduction", "--checkpoint", &checkpoint, "--checkpoint-every", "0"];
     let cut = watershed(&[&["explore", &program, "--max-states", "50000"], &keep[..]].concat());
     assert_eq!(cut.code, Some(1), "{cut:#?}");
@@ -179,12 +182,12 @@ fn checkpoints_of_other_questions_are_refused() {
     for at in [0, 9, 30, whole.len() / 2, whole.len() - 1] {
         let mut damaged = whole.clone();
         damaged[at] ^= 64;
-        std::fs::write(&checkpoint, damaged).expect("written");
+        write_file(&checkpoint, damaged);
         refused(&["explore", &program, "--no-reduction"]);
     }
-    std::fs::write(&checkpoint, &whole[..whole.len() - 1]).expect("written");
+    write_file(&checkpoint, &whole[..whole.len() - 1]);
     refused(&["explore", &program, "--no-reduction"]);
-    std::fs::write(&checkpoint, "").expect("written");
+    write_file(&checkpoint, "");
     refused(&["explore", &program, "--no-reduction"]);
 }
 
@@ -203,7 +206,7 @@ fn a_search_that_is_cut_early_leaves_a_file() {
     let directory = directory();
     let checkpoint = directory.path().join("kept");
     let named = checkpoint.display().to_string();
-    let program = file(directory.path(), "order.ded", &order_recording(6)).display().to_string();
+    let program = file_argument(directory.path(), "order.ded", &order_recording(6));
     let ask = ["explore", &program, "--format", "json", "--no-reduction"];
     let expected = watershed(&ask);
     for (option, value) in [
@@ -232,7 +235,7 @@ fn a_search_that_runs_out_of_memory_resumes_with_more() {
     let directory = directory();
     let checkpoint = directory.path().join("kept");
     let named = checkpoint.display().to_string();
-    let program = file(directory.path(), "order.ded", &order_recording(8)).display().to_string();
+    let program = file_argument(directory.path(), "order.ded", &order_recording(8));
     let ask = ["explore", &program, "--format=json", "--no-reduction", "--max-states=300000"];
 
     let cut = watershed(&[&ask[..], &["--checkpoint", &named, "--max-memory=64MiB"]].concat());
@@ -252,7 +255,7 @@ fn a_search_that_is_interrupted_leaves_a_file() {
     let named = checkpoint.display().to_string();
     // This search never starts over, so its states only grow, whenever the signal comes.
     let endless = "s(#X, N + 1)@next :- s(#X, N); s(#a, 0)@1;";
-    let program = file(directory.path(), "endless.ded", endless).display().to_string();
+    let program = file_argument(directory.path(), "endless.ded", endless);
     let ask = ["explore", &program, "--no-reduction", "--checkpoint", &named, "--format", "json"];
     let child =
         binary().args(ask).stdout(Stdio::piped()).stderr(Stdio::null()).spawn().expect("a process");
@@ -276,7 +279,7 @@ fn a_file_is_deleted_only_when_the_answer_is_complete() {
     let directory = directory();
     let checkpoint = directory.path().join("kept");
     let named = checkpoint.display().to_string();
-    let program = file(directory.path(), "order.ded", &order_recording(6)).display().to_string();
+    let program = file_argument(directory.path(), "order.ded", &order_recording(6));
     let every_model = ["--max-models", "5000", "--format", "json"];
     let ask = [&["explore", &program, "--no-reduction", "--checkpoint", &named], &every_model[..]]
         .concat();
@@ -312,8 +315,8 @@ fn a_checkpoint_is_not_written_through_a_link_beside_it() {
     for name in ["kept.part", "kept.tmp", "kept~"] {
         std::os::unix::fs::symlink(&mine, at.join(name)).expect("a link");
     }
-    let program = file(at, "order.ded", &order_recording(6)).display().to_string();
-    let named = at.join("kept").display().to_string();
+    let program = file_argument(at, "order.ded", &order_recording(6));
+    let named = path_argument(at, "kept");
     let cut = watershed(&[
         "explore",
         &program,
@@ -324,15 +327,15 @@ fn a_checkpoint_is_not_written_through_a_link_beside_it() {
         &named,
     ]);
     assert!(cut.code == Some(1) && at.join("kept").exists(), "{cut:#?}");
-    assert_eq!(std::fs::read_to_string(&mine).expect("a file"), "not yours");
+    assert_eq!(read_text(&mine), "not yours");
 }
 
 #[test]
 fn a_resumed_search_deletes_the_half_written_checkpoints_of_killed_ones() {
     let directory = directory();
     let at = directory.path();
-    let program = file(at, "order.ded", &order_recording(6)).display().to_string();
-    let named = at.join("kept").display().to_string();
+    let program = file_argument(at, "order.ded", &order_recording(6));
+    let named = path_argument(at, "kept");
     let search =
         ["explore", &program, "--no-reduction", "--max-states", "3000", "--checkpoint", &named];
     watershed(&search);
@@ -357,8 +360,8 @@ fn a_resumed_search_deletes_the_half_written_checkpoints_of_killed_ones() {
 fn another_build_does_not_resume() {
     let directory = directory();
     let at = directory.path();
-    let program = file(at, "order.ded", &order_recording(6)).display().to_string();
-    let named = at.join("kept").display().to_string();
+    let program = file_argument(at, "order.ded", &order_recording(6));
+    let named = path_argument(at, "kept");
     let ask =
         ["explore", &program, "--no-reduction", "--max-states", "3000", "--checkpoint", &named];
     assert_eq!(watershed(&ask).code, Some(1));

@@ -1,6 +1,7 @@
 //! Tests the advice of `classify`, and its page.
 
 use support::command::{directory, with_input};
+use support::repository::read_text;
 
 #[test]
 fn only_messages_with_idempotent_handlers_are_to_be_kept() {
@@ -28,6 +29,6 @@ fn the_name_of_the_output_file_selects_the_page() {
     let arguments = ["classify", "-", "-o", page.to_str().expect("UTF-8")];
     let output = with_input(&arguments, "nodes a; may 1 put(#a, 1);");
     assert_eq!(output.code, Some(0), "{output:?}");
-    let page = std::fs::read_to_string(page).expect("a page");
+    let page = read_text(page);
     assert!(page.contains("<html") && page.contains("can come at any time"));
 }

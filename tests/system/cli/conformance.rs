@@ -3,7 +3,7 @@
 
 use super::schemas::{errors, strict};
 use serde_json::Value;
-use support::command::{Output, binary, directory, file, watershed, with_input};
+use support::command::{Output, binary, directory, file_argument, watershed, with_input};
 
 /// A server counts to two, and asks for the next request.
 const PROGRAM: &str = "nodes c, s; event ask; ask(#c, first)@1;\n\
@@ -13,21 +13,19 @@ const PROGRAM: &str = "nodes c, s; event ask; ask(#c, first)@1;\n\
 /// Checks a log against [`PROGRAM`] and more rules.
 fn checked(rules: &str, log: &str, options: &[&str]) -> Output {
     let directory = directory();
-    let program = file(directory.path(), "p.ded", &format!("{PROGRAM}{rules}"));
-    with_input(&[&["conform", program.to_str().expect("UTF-8"), "-"], options].concat(), log)
+    let program = file_argument(directory.path(), "p.ded", &format!("{PROGRAM}{rules}"));
+    with_input(&[&["conform", &program, "-"], options].concat(), log)
 }
 
 #[test]
 fn the_run_of_an_accepted_log_replays() {
     let directory = directory();
-    let program = file(directory.path(), "p.ded", PROGRAM);
-    let program = program.to_str().expect("UTF-8");
+    let program = &file_argument(directory.path(), "p.ded", PROGRAM);
     let log = r#"{"node": "s", "received": "req(#s, other)", "sent": "answer(#c, other)"}
         {"node": "c", "input": ["ask(#c, other)"], "note": {"time": 17}}
 
         {"node": "s", "holds": "seen(other)"}"#;
-    let log = file(directory.path(), "log.ndjson", log);
-    let log = log.to_str().expect("UTF-8");
+    let log = &file_argument(directory.path(), "log.ndjson", log);
     let output = watershed(&["conform", program, log, "--format", "json"]);
     assert_eq!(output.code, Some(0), "{output:?}");
     let json = output.json();

@@ -1,7 +1,8 @@
 //! Tests `watershed coordinate`: its programs are confluent, and its JSON objects and exit codes
 //! are as documented.
 
-use support::command::{corpus, directory, file, watershed};
+use support::command::{corpus, directory, file_argument, path_argument, watershed};
+use support::repository::read_text;
 use support::seeds;
 
 #[test]
@@ -16,16 +17,10 @@ fn printed_programs_are_confluent() {
         let output = watershed(&["coordinate", &corpus(program)]);
         assert_eq!(output.code, Some(0), "{program}: {}", output.stderr);
         assert!(output.stdout.starts_with("// found: "), "{program}: {}", output.stdout);
-        let path = file(directory.path(), "coordinated.ded", &output.stdout);
-        let checked = watershed(&[
-            "check",
-            path.to_str().expect("UTF-8"),
-            "--no-theorems",
-            "--format",
-            "json",
-        ]);
+        let path = file_argument(directory.path(), "coordinated.ded", &output.stdout);
+        let checked = watershed(&["check", &path, "--no-theorems", "--format", "json"]);
         assert_eq!(checked.json()["verdict"], "confluent", "{program}: {}", checked.stderr);
-        let laid_out = watershed(&["fmt", "--check", path.to_str().expect("UTF-8")]);
+        let laid_out = watershed(&["fmt", "--check", &path]);
         assert_eq!(laid_out.code, Some(0), "{program}: {}{}", laid_out.stdout, laid_out.stderr);
     }
 }
@@ -35,8 +30,7 @@ fn locations_stay_in_the_first_column() {
     let directory = directory();
     let text = "node(n1); vow(n1, bride); vow(n1, groom); i_do(N, X)@async :- vow(N, X); i_do(N, X)@next :- i_do(N, X); \
                 ran(N) :- i_do(N, bride), notin i_do(N, groom); ran(N)@next :- ran(N); output ran, i_do;";
-    let path = file(directory.path(), "vows.ded", text);
-    let path = path.to_str().expect("UTF-8");
+    let path = &file_argument(directory.path(), "vows.ded", text);
     assert_eq!(watershed(&["check", path]).code, Some(1));
     for option in [&[][..], &["--full"]] {
         let output = watershed(&[&["coordinate", path][..], option].concat());
@@ -46,8 +40,8 @@ fn locations_stay_in_the_first_column() {
             "{}",
             output.stdout
         );
-        let printed = file(directory.path(), "sealed.ded", &output.stdout);
-        let checked = watershed(&["check", printed.to_str().expect("UTF-8"), "--format", "json"]);
+        let printed = file_argument(directory.path(), "sealed.ded", &output.stdout);
+        let checked = watershed(&["check", &printed, "--format", "json"]);
         assert_eq!(checked.json()["verdict"], "confluent", "{}", output.stdout);
     }
 }
@@ -55,8 +49,7 @@ fn locations_stay_in_the_first_column() {
 #[test]
 fn json_has_the_plan_and_the_rejected_plans() {
     let directory = directory();
-    let written = directory.path().join("plan.ded");
-    let written = written.to_str().expect("UTF-8");
+    let written = &path_argument(directory.path(), "plan.ded");
     let (program, aim) = seeds::size(("gc/racing.ded", "stratified"), ("kvs/diverging.ded", "own"));
     let output = watershed(&["coordinate", &corpus(program), "--format", "json", "-o", written]);
     assert_eq!(output.code, Some(0), "{}", output.stderr);
@@ -74,7 +67,7 @@ fn json_has_the_plan_and_the_rejected_plans() {
                 .iter()
                 .all(|other| other["price"]["total"].as_u64() <= plan["price"]["total"].as_u64())
     );
-    let text = std::fs::read_to_string(written).expect("the program");
+    let text = read_text(written);
     assert_eq!(json["text"], text);
     let unneeded =
         watershed(&["coordinate", &corpus("papers/reachability.ded"), "--format", "json"]);
@@ -91,21 +84,14 @@ fn prices_change_plans() {
     let directory = directory();
     let marriage = corpus("papers/marriage.ded");
     let total = |text: &str| {
-        let prices = file(directory.path(), "prices.toml", text);
-        let output = watershed(&[
-            "coordinate",
-            &marriage,
-            "--prices",
-            prices.to_str().expect("UTF-8"),
-            "--format",
-            "json",
-        ]);
+        let prices = file_argument(directory.path(), "prices.toml", text);
+        let output = watershed(&["coordinate", &marriage, "--prices", &prices, "--format", "json"]);
         output.json()["plan"]["price"]["total"].as_u64().expect("a plan")
     };
     assert_eq!(total("messages = 100\nrounds = 0\nwaits = 0\n"), 100);
     assert_eq!(total("messages = 0\nrounds = 7\nwaits = 0\n"), 7);
-    let wrong = file(directory.path(), "wrong.toml", "message = 1.5\n");
-    for (prices, code) in [(wrong.to_str().expect("UTF-8"), "E1402"), ("no/such.toml", "E0601")] {
+    let wrong = file_argument(directory.path(), "wrong.toml", "message = 1.5\n");
+    for (prices, code) in [(wrong.as_str(), "E1402"), ("no/such.toml", "E0601")] {
         let output = watershed(&["coordinate", &marriage, "--prices", prices]);
         assert!(output.code == Some(2) && output.stderr.contains(code), "{}", output.stderr);
         assert_eq!(output.stdout, "");
@@ -114,9 +100,8 @@ fn prices_change_plans() {
 
 fn coordinated(text: &str, options: &[&str]) -> (Option<i32>, serde_json::Value) {
     let directory = directory();
-    let path = file(directory.path(), "program.ded", text);
-    let arguments =
-        [&["coordinate", path.to_str().expect("UTF-8"), "--format", "json"][..], options].concat();
+    let path = file_argument(directory.path(), "program.ded", text);
+    let arguments = [&["coordinate", &path, "--format", "json"][..], options].concat();
     let output = watershed(&arguments);
     (output.code, output.json())
 }

@@ -3,8 +3,9 @@
 
 use std::fs;
 use std::io::Write as _;
-use std::path::Path;
 use std::process::{Command, Stdio};
+use support::command::{directory, file_argument};
+use support::repository::read_text;
 use watershed::codes::{self, Code, CodeEntry};
 
 /// Runs the binary. Returns standard output, standard error and the exit code.
@@ -24,27 +25,21 @@ fn call(arguments: &[&str], input: &str) -> (String, String, i32) {
     (text(output.stdout), text(output.stderr), output.status.code().expect("no signal"))
 }
 
-fn path(directory: &Path, name: &str, text: &str) -> String {
-    let path = directory.join(name);
-    fs::write(&path, text).expect("a file can be written");
-    path.to_str().expect("UTF-8").to_string()
-}
-
 const UGLY: &str = "// a note\np(X)@next<-p( X ). /* c */ p(#a).\n";
 const LAID_OUT: &str = "// a note\np(X)@next :- p(X);\n";
 
 #[test]
 fn fmt_prints_writes_and_checks() {
-    let directory = tempfile::tempdir().expect("a directory");
-    let ugly = path(directory.path(), "ugly.ded", UGLY);
+    let directory = directory();
+    let ugly = file_argument(directory.path(), "ugly.ded", UGLY);
     let (shown, errors, exit) = call(&["fmt", &ugly], "");
     assert!(
         shown.starts_with(LAID_OUT) && shown.contains("/* c */") && exit == 0,
         "{shown}{errors}"
     );
-    assert_eq!(fs::read_to_string(&ugly).expect("still there"), UGLY);
+    assert_eq!(read_text(&ugly), UGLY);
 
-    let tidy = path(directory.path(), "tidy.ded", &shown);
+    let tidy = file_argument(directory.path(), "tidy.ded", &shown);
     let (named, _, exit) = call(&["fmt", "--check", &ugly, &tidy], "");
     assert_eq!((named, exit), (format!("{ugly}\n"), 1));
     assert_eq!(
@@ -52,7 +47,7 @@ fn fmt_prints_writes_and_checks() {
         (format!("{ugly}\n"), String::new(), 1)
     );
     assert_eq!(call(&["fmt", "--write", &ugly, &tidy], "").2, 0);
-    assert_eq!(fs::read_to_string(&ugly).expect("still there"), shown);
+    assert_eq!(read_text(&ugly), shown);
     assert_eq!(call(&["fmt", "--check", &ugly, &tidy], ""), (String::new(), String::new(), 0));
     let left = fs::read_dir(directory.path()).expect("a directory").count();
     assert_eq!(left, 2, "a file is left over");
@@ -68,24 +63,24 @@ fn fmt_reads_standard_input_and_empty_files() {
 
 #[test]
 fn fmt_leaves_wrong_files_as_they_are_and_does_the_others() {
-    let directory = tempfile::tempdir().expect("a directory");
-    let wrong = path(directory.path(), "wrong.ded", "p( :- q(X);\n");
-    let ugly = path(directory.path(), "ugly.ded", UGLY);
+    let directory = directory();
+    let wrong = file_argument(directory.path(), "wrong.ded", "p( :- q(X);\n");
+    let ugly = file_argument(directory.path(), "ugly.ded", UGLY);
     let (shown, errors, exit) = call(&["fmt", "--write", &wrong, &ugly, "no-such.ded"], "");
     assert_eq!((shown.as_str(), exit), ("", 2));
     assert!(
         errors.contains("E0102") && errors.contains("wrong.ded") && errors.contains("E0601"),
         "{errors}"
     );
-    assert_eq!(fs::read_to_string(&wrong).expect("still there"), "p( :- q(X);\n");
-    assert!(fs::read_to_string(&ugly).expect("still there").starts_with(LAID_OUT));
+    assert_eq!(read_text(&wrong), "p( :- q(X);\n");
+    assert!(read_text(&ugly).starts_with(LAID_OUT));
 }
 
 #[test]
 fn fmt_takes_each_file_by_itself() {
-    let directory = tempfile::tempdir().expect("a directory");
-    path(directory.path(), "other.ded", "p( :- q(X);");
-    let including = path(
+    let directory = directory();
+    file_argument(directory.path(), "other.ded", "p( :- q(X);");
+    let including = file_argument(
         directory.path(),
         "including.ded",
         "include \"other.ded\".\ninclude \"nowhere.ded\".\n",
@@ -98,14 +93,14 @@ fn fmt_takes_each_file_by_itself() {
 #[test]
 fn fmt_keeps_links_and_permissions() {
     use std::os::unix::fs::{PermissionsExt as _, symlink};
-    let directory = tempfile::tempdir().expect("a directory");
-    let ugly = path(directory.path(), "ugly.ded", UGLY);
+    let directory = directory();
+    let ugly = file_argument(directory.path(), "ugly.ded", UGLY);
     fs::set_permissions(&ugly, fs::Permissions::from_mode(0o640)).expect("rights can be set");
     let link = directory.path().join("link.ded");
     symlink(&ugly, &link).expect("a link");
     assert_eq!(call(&["fmt", "--write", link.to_str().expect("UTF-8")], "").2, 0);
     assert!(link.symlink_metadata().expect("the link").is_symlink());
-    assert!(fs::read_to_string(&ugly).expect("still there").starts_with(LAID_OUT));
+    assert!(read_text(&ugly).starts_with(LAID_OUT));
     assert_eq!(fs::metadata(&ugly).expect("still there").permissions().mode() & 0o777, 0o640);
 }
 

@@ -1,6 +1,6 @@
 //! `equiv`: programs that are the same, programs that differ, and comparisons that are refused.
 
-use support::command::{corpus, directory, file, watershed};
+use support::command::{corpus, directory, file_argument, watershed};
 
 const RULES: &str =
     "nodes a, b; output got; m(#b, X)@async :- put(X); got(X)@next :- m(X); got(X)@next :- got(X);";
@@ -9,9 +9,7 @@ const FACTS: &str = "put(#a, 1)@1; put(#a, 2)@1;";
 #[test]
 fn variants_with_the_same_models_are_the_same() {
     let directory = directory();
-    let name = |name: &str, text: &str| {
-        file(directory.path(), name, text).to_str().expect("UTF-8").to_string()
-    };
+    let name = |name: &str, text: &str| file_argument(directory.path(), name, text);
     let (rules, facts) = (name("rules.ded", RULES), name("facts.ded", FACTS));
     // One program has an additional relation, and the other uses the first-column spelling.
     let detour = name(
@@ -109,9 +107,7 @@ const LOW: &str = "nodes a, b, r; output kept; m(#r, X)@async :- put(X); low(min
 #[test]
 fn programs_that_are_the_same_on_their_own_instance_may_differ_on_another() {
     let directory = directory();
-    let name = |name: &str, text: String| {
-        file(directory.path(), name, &text).to_str().expect("UTF-8").to_string()
-    };
+    let name = |name: &str, text: String| file_argument(directory.path(), name, &text);
     let one = name("one.ded", format!("{LAST} put(#a, 1)@1;"));
     let other = name("other.ded", format!("{LOW} put(#a, 1)@1;"));
     assert_eq!(watershed(&["equiv", &one, "--", &other]).code, Some(0));
@@ -128,9 +124,7 @@ fn programs_that_are_the_same_on_their_own_instance_may_differ_on_another() {
 #[test]
 fn programs_with_unknowns_are_compared_for_given_values() {
     let directory = directory();
-    let name = |name: &str, text: String| {
-        file(directory.path(), name, &text).to_str().expect("UTF-8").to_string()
-    };
+    let name = |name: &str, text: String| file_argument(directory.path(), name, &text);
     let facts = "put(#a, ?x)@1; put(#b, ?y)@1;";
     let (one, other) =
         (name("one.ded", format!("{LAST} {facts}")), name("other.ded", format!("{LOW} {facts}")));

@@ -3,6 +3,7 @@
 use serde_json::Value;
 use std::path::Path;
 use support::command::{watershed, with_input};
+use support::repository::read_text;
 use support::seeds;
 
 fn plain(text: &str) -> String {
@@ -50,7 +51,7 @@ fn plain_programs_have_the_same_answers() {
         let files = std::fs::read_dir(Path::new("tests/corpus").join(family))
             .expect("a family of programs");
         for path in files.map(|entry| entry.expect("a readable directory").path()) {
-            let text = std::fs::read_to_string(&path).expect("a program");
+            let text = read_text(&path);
             let words = ["const ", "keep ", "once ", "table ", "key "];
             if text.lines().any(|line| words.iter().any(|word| line.starts_with(word))) {
                 programs.push(path);

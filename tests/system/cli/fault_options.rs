@@ -1,14 +1,13 @@
 //! The options for faults, deliveries and clocks, on the programs of the family `questions`.
 
-use support::command::{corpus, watershed};
+use support::command::{corpus, json_answer, path_argument, watershed};
 
 /// Runs `watershed check` on a program of the family `questions`. If the check fails, also replays
 /// the witness.
 fn check(program: &str, options: &[&str], code: i32, verdict: &str) -> serde_json::Value {
     let program = corpus(&format!("questions/{program}.ded"));
     let directory = support::command::directory();
-    let witness = directory.path().join("witness.json");
-    let witness = witness.to_str().expect("UTF-8");
+    let witness = &path_argument(directory.path(), "witness.json");
     let mut arguments = vec!["check", &program, "--format", "json"];
     arguments.extend(options);
     if code == 1 {
@@ -61,6 +60,6 @@ fn clocks_can_run_alike() {
 #[test]
 fn a_key_excludes_inputs() {
     let program = corpus("questions/ledger.ded");
-    let json = watershed(&["prove", &program, "--format", "json"]).json();
+    let json = json_answer(&["prove", &program]);
     assert!(json["invariants"][0]["holds"].is_null() && json["verdict"] != "violated", "{json:#}");
 }

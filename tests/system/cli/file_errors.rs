@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::process::{Output, Stdio};
 use support::command::{binary, corpus, directory, file};
+use support::repository::{read_text, write_file};
 use support::seeds;
 
 /// Commands that together contain all calls. `%` marks the files that a command writes.
@@ -105,7 +106,7 @@ fn call_sites() -> BTreeSet<String> {
         {
             continue;
         }
-        let text = std::fs::read_to_string(&path).expect("a source");
+        let text = read_text(&path);
         let code = text.split("\n#[cfg(test)]\nmod ").next().unwrap_or_default();
         let calls = [
             "files::metadata(",
@@ -137,7 +138,7 @@ fn every_call_fails_once_and_the_files_of_the_user_stay() {
     let before = contents(at);
     let restore = |files: &BTreeMap<_, _>| {
         contents(at).into_keys().for_each(|path| std::fs::remove_file(path).expect("removed"));
-        files.iter().for_each(|(path, text)| std::fs::write(path, text).expect("written"));
+        files.iter().for_each(|(path, text)| write_file(path, text));
     };
     for command in
         COMMANDS.into_iter().filter(|command| seeds::is_full() || !SLOW.contains(command))
@@ -145,8 +146,7 @@ fn every_call_fails_once_and_the_files_of_the_user_stay() {
         restore(&before);
         let whole = run(at, command, Some((&log, 0)));
         let after = contents(at);
-        let calls: Vec<String> =
-            std::fs::read_to_string(&log).expect("a log").lines().map(str::to_string).collect();
+        let calls: Vec<String> = read_text(&log).lines().map(str::to_string).collect();
         let written: Vec<_> =
             command.split(' ').filter_map(|word| word.strip_prefix('%')).collect();
         // In the sample, a call fails only in the first command that makes it, and in those that

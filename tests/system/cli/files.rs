@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use support::command::{Output, binary, corpus, directory, file, shell, with_input};
+use support::repository::read_text;
 
 /// Runs the binary in a directory.
 fn run_in(directory: &Path, arguments: &[&str]) -> Output {
@@ -119,7 +120,7 @@ fn a_link_for_output_stays_a_link() {
     std::os::unix::fs::symlink("real.json", at.join("link.json")).expect("a link");
     assert_eq!(run_in(at, &["check", "marriage.ded", "--witness", "link.json"]).code, Some(1));
     assert!(at.join("link.json").is_symlink());
-    assert!(std::fs::read_to_string(at.join("real.json")).expect("a file").starts_with('{'));
+    assert!(read_text(at.join("real.json")).starts_with('{'));
 }
 
 #[test]
@@ -257,7 +258,7 @@ fn a_schedule_without_steps_and_an_unknown_witness_are_refused() {
         assert!(output.stderr.contains("E0712"), "{}", output.stderr);
     }
     assert_eq!(run_in(at, &["check", "marriage.ded", "--witness", "runs.json"]).code, Some(1));
-    let witness = std::fs::read_to_string(at.join("runs.json")).expect("a witness");
+    let witness = read_text(at.join("runs.json"));
     assert_eq!(run_in(at, &["replay", "marriage.ded", "--schedule", "runs.json"]).code, Some(0));
     for schema in ["99", "0", "\"1\""] {
         let other = witness.replacen("\"schema\": 1", &format!("\"schema\": {schema}"), 1);
@@ -284,7 +285,7 @@ fn output_has_no_hidden_characters() {
     let directory = directory();
     let at = directory.path();
     let symbol = r"x\u{1b}[31m\u{202e}\n\u{200b}\u{9b}";
-    let marriage = std::fs::read_to_string(corpus("papers/marriage.ded")).expect("a program");
+    let marriage = read_text(corpus("papers/marriage.ded"));
     let hostile = marriage.replace("groom", &format!("\"{symbol}\"")).replace("\"\"", "\"");
     file(at, NAME, &hostile);
     file(at, &format!("bad{NAME}"), "p(X) :- \u{202e}q(\u{9b}X;\n// \u{1b}[2J");
@@ -359,13 +360,13 @@ fn a_witness_that_goes_to_an_open_log_is_added_to_it() {
     ] {
         file(at, "log", "earlier\n");
         shell(&format!("watershed check a.ded -q {redirected}"), 0, at);
-        let log = std::fs::read_to_string(at.join("log")).expect("a log");
+        let log = read_text(at.join("log"));
         assert!(log.starts_with("earlier\n{"), "{redirected}: {log}");
         assert!(log.contains("}\ndiffluent: "), "{redirected}: {log}");
     }
 
     // Without `>>`, the answer would overwrite a witness that was written by other means.
     shell("watershed check a.ded -q --witness stdout > log", 0, at);
-    let log = std::fs::read_to_string(at.join("log")).expect("a log");
+    let log = read_text(at.join("log"));
     assert!(log.starts_with('{') && log.contains("}\ndiffluent: "), "{log}");
 }

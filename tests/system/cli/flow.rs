@@ -1,6 +1,7 @@
 //! `flow` on the command line: verdicts, exit codes, reports and refused descriptions.
 
-use support::command::{corpus, watershed, with_input};
+use support::command::{corpus, directory, file_argument, json_answer, watershed, with_input};
+use support::repository::write_file;
 
 #[test]
 fn an_anomaly_is_a_no_with_its_derivation_and_its_remedy() {
@@ -23,7 +24,7 @@ fn an_anomaly_is_a_no_with_its_derivation_and_its_remedy() {
     ] {
         assert!(output.stdout.contains(part), "{part} is not in\n{}", output.stdout);
     }
-    let json = watershed(&["flow", &file, "--format", "json"]).json();
+    let json = json_answer(&["flow", &file]);
     assert_eq!((&json["verdict"], &json["labels"]["answer"]), (&"anomaly".into(), &"Inst".into()));
     assert_eq!(json["labels"]["response"], "Diverge");
     assert_eq!(json["labels_after"]["response"], "Async");
@@ -45,8 +46,7 @@ fn no_anomaly_is_a_yes() {
         (Some(0), true),
         "{output:?}"
     );
-    let json =
-        watershed(&["flow", &corpus("flow/word-count-sealed.yaml"), "--format", "json"]).json();
+    let json = json_answer(&["flow", &corpus("flow/word-count-sealed.yaml")]);
     assert_eq!(
         (&json["labels"]["words"], &json["seals"]["words"][0]),
         (&"Seal".into(), &"batch".into())
@@ -76,9 +76,9 @@ fn what_is_no_description_is_refused_with_its_place() {
         (&accents["diagnostics"][0]["line"], &accents["diagnostics"][0]["column"]),
         (&2.into(), &43.into())
     );
-    let folder = tempfile::tempdir().expect("a directory");
+    let folder = directory();
     let path = folder.path().join("latin.yaml");
-    std::fs::write(&path, b"components: \xE9").expect("a file");
+    write_file(&path, b"components: \xE9");
     let output = watershed(&["flow", &path.display().to_string()]);
     assert!(output.code == Some(2) && output.stderr.contains("E0603"), "{output:?}");
 }
@@ -98,7 +98,7 @@ fn a_program_comes_with_the_runs_that_bear_its_labels_out() {
     ] {
         assert!(output.stdout.contains(part), "{part} is not in\n{}", output.stdout);
     }
-    let json = watershed(&["flow", &file, "--format", "json"]).json();
+    let json = json_answer(&["flow", &file]);
     assert_eq!(json["replicated"], serde_json::json!(["Report", "Cache"]));
     let answer = &json["contents"]["answer"];
     assert_eq!(
@@ -128,12 +128,8 @@ fn a_program_comes_with_the_runs_that_bear_its_labels_out() {
 
 #[test]
 fn mistakes_of_the_program_are_told_in_the_program() {
-    let folder = tempfile::tempdir().expect("a directory");
-    let write = |name: &str, text: &str| {
-        let path = folder.path().join(name);
-        std::fs::write(&path, text).expect("a file");
-        path.display().to_string()
-    };
+    let folder = directory();
+    let write = |name: &str, text: &str| file_argument(folder.path(), name, text);
     write("p.ded", "nodes a;\nk(X) :- ;\n");
     let file = write("p.yaml", "program: p.ded\ncomponents: { K: { rules: [k] } }\n");
     let output = watershed(&["flow", &file]);
@@ -157,7 +153,7 @@ fn mistakes_of_the_program_are_told_in_the_program() {
         "{}",
         output.stderr
     );
-    let json = watershed(&["flow", &file, "--format", "json"]).json();
+    let json = json_answer(&["flow", &file]);
     assert_eq!(
         json["diagnostics"].as_array().and_then(|all| all.last()).map(|last| &last["severity"]),
         Some(&"error".into())

@@ -1,6 +1,6 @@
 //! Scans the output of the commands for the names of relations that shorthands generate.
 
-use support::command::{directory, file, watershed};
+use support::command::{directory, file_argument, watershed};
 use support::load::Source;
 
 /// A program with all shorthands.
@@ -60,14 +60,14 @@ components:
 /// a description of its components.
 fn scan(text: &str, commands: &[(&str, &str)]) {
     let directory = directory();
-    let path = file(directory.path(), "program.ded", text);
-    let description = file(directory.path(), "flow.yaml", COMPONENTS);
+    let path = file_argument(directory.path(), "program.ded", text);
+    let description = file_argument(directory.path(), "flow.yaml", COMPONENTS);
     let (program, _) = Source::text(text).analyzed();
 
     for (command, formats) in commands {
         let words = command.split(' ').map(|word| match word {
-            "FILE" => path.to_str().expect("UTF-8"),
-            "YAML" => description.to_str().expect("UTF-8"),
+            "FILE" => &path,
+            "YAML" => &description,
             _ => word,
         });
         for format in formats.split(' ') {

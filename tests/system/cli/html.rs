@@ -2,7 +2,8 @@
 //! browser.
 
 use std::collections::BTreeSet;
-use support::command::{corpus, directory, file, watershed};
+use support::command::{corpus, directory, file_argument, path_argument, watershed};
+use support::repository::read_text;
 
 /// Checks a page: it has one style and no script, loads nothing, and its links lead to places on
 /// the page.
@@ -87,8 +88,7 @@ fn every_command_that_has_something_to_look_at_writes_a_page() {
 #[test]
 fn a_page_is_written_to_a_file_and_the_verdict_is_printed() {
     let at = directory();
-    let path = at.path().join("page.html");
-    let path = path.to_str().expect("UTF-8");
+    let path = &path_argument(at.path(), "page.html");
     let marriage = corpus("papers/marriage.ded");
     let run = watershed(&["check", &marriage, "--format", "html", "-o", path]);
     assert_eq!(run.code, Some(1));
@@ -98,11 +98,11 @@ fn a_page_is_written_to_a_file_and_the_verdict_is_printed() {
         "{}",
         run.stdout
     );
-    check_page(&std::fs::read_to_string(path).expect("a page"));
+    check_page(&read_text(path));
     let run = watershed(&["coordinate", &marriage, "--format", "html", "-o", path]);
     assert_eq!(run.code, Some(0));
     assert!(run.stdout.starts_with("found: "), "{}", run.stdout);
-    assert!(std::fs::read_to_string(path).expect("a page").contains("watershed coordinate"));
+    assert!(read_text(path).contains("watershed coordinate"));
     let nowhere = watershed(&["check", &marriage, "--format", "html", "-o", "/nowhere/page.html"]);
     assert_eq!(nowhere.code, Some(2));
 }
@@ -146,16 +146,15 @@ fn a_page_of_three_hundred_rules_is_small() {
         text.push_str(&how);
     }
     let at = directory();
-    let program = file(at.path(), "long.ded", &text);
-    let report = page(&["check", program.to_str().expect("UTF-8"), "--max-states", "300"]);
+    let program = file_argument(at.path(), "long.ded", &text);
+    let report = page(&["check", &program, "--max-states", "300"]);
     assert!(report.len() < 2_000_000, "{} bytes", report.len());
 }
 
 #[test]
 fn only_the_start_of_a_very_long_run_is_shown() {
     let at = directory();
-    let schedule = file(at.path(), "long.txt", &vec!["n1"; 3000].join(" ; "));
-    let schedule = schedule.to_str().expect("UTF-8");
+    let schedule = &file_argument(at.path(), "long.txt", &vec!["n1"; 3000].join(" ; "));
     let report = page(&["replay", &corpus("papers/marriage.ded"), "--schedule", schedule]);
     assert!(report.contains("leaves out 2200 more steps"), "the page says what it leaves out");
     assert!(report.len() < 2_000_000, "{} bytes", report.len());
@@ -170,7 +169,7 @@ fn the_name_of_the_output_file_implies_the_format() {
     {
         let path = directory.path().join(name);
         watershed(&["check", &marriage, "-o", &path.display().to_string()]);
-        let text = std::fs::read_to_string(path).expect("an output file");
+        let text = read_text(path);
         assert!(text.trim_start().starts_with(start), "{name}: {}", &text[..60]);
     }
 }

@@ -1,6 +1,9 @@
 //! Invalid input: exit code 2, with diagnostics on standard error and in the JSON object.
 
-use support::command::{binary, corpus, directory, file, strings, watershed, with_input};
+use support::command::{
+    binary, corpus, directory, file_argument, json_answer, strings, watershed, with_input,
+};
+use support::repository::write_file;
 
 #[test]
 fn every_program_that_must_be_refused_is() {
@@ -49,7 +52,7 @@ fn usage_errors_have_exit_code_2() {
         assert_eq!(output.code, Some(2), "{arguments:?}: {output:#?}");
         assert!(!output.stderr.is_empty() && output.stdout.is_empty(), "{arguments:?}");
     }
-    let json = watershed(&["check", &file, "--max-state", "3", "--format", "json"]).json();
+    let json = json_answer(&["check", &file, "--max-state", "3"]);
     assert_eq!(json["diagnostics"][0]["code"], "E0606");
     for arguments in [&["--help"][..], &["--version"], &["help", "check"], &["check", "--help"]] {
         assert_eq!(watershed(arguments).code, Some(0), "{arguments:?}");
@@ -138,16 +141,16 @@ fn a_rule_that_errs_is_reported_with_its_run() {
 fn unreadable_and_odd_files_are_refused() {
     let directory = directory();
     let latin = directory.path().join("latin.ded");
-    std::fs::write(&latin, [b'p', 0xE9]).expect("a file");
+    write_file(&latin, [b'p', 0xE9]);
     let output = watershed(&["check", latin.to_str().expect("UTF-8")]);
     assert_eq!(output.code, Some(2));
     assert!(output.stderr.contains("E0603"), "{}", output.stderr);
-    let deep = file(
+    let deep = file_argument(
         directory.path(),
         "deep.ded",
         &format!("p({}1{});", "(".repeat(50_000), ")".repeat(50_000)),
     );
-    assert_eq!(watershed(&["check", deep.to_str().expect("UTF-8")]).code, Some(2));
+    assert_eq!(watershed(&["check", &deep]).code, Some(2));
 }
 
 #[test]

@@ -3,7 +3,7 @@
 
 use serde_json::Value;
 use std::fs;
-use support::command::{corpus, directory, file, watershed};
+use support::command::{corpus, directory, file, file_argument, watershed};
 
 /// Programs whose outputs have sets in place of single elements, so that the plain versions have
 /// other outcomes.
@@ -30,8 +30,7 @@ fn encodings_have_the_same_outcomes() {
 /// Runs a command on a text, and returns the JSON answer.
 fn answer(command: &[&str], text: &str) -> (Option<i32>, Value) {
     let directory = directory();
-    let path = file(directory.path(), "program.ded", text);
-    let path = path.to_str().expect("UTF-8");
+    let path = &file_argument(directory.path(), "program.ded", text);
     let output = watershed(&[command, &["--format", "json", path]].concat());
     (output.code, output.json())
 }
@@ -44,8 +43,8 @@ const REMEMBERED: &str = "nodes a, b, d; output total; lattice own(S: set); latt
 #[test]
 fn seals_wait_for_final_values() {
     let directory = directory();
-    let path = file(directory.path(), "program.ded", REMEMBERED);
-    let output = watershed(&["coordinate", path.to_str().expect("UTF-8")]);
+    let path = file_argument(directory.path(), "program.ded", REMEMBERED);
+    let output = watershed(&["coordinate", &path]);
     assert!(output.stdout.starts_with("// found: seal `state`"), "{output:#?}");
     let (_, rewritten) = answer(&["explore"], &output.stdout);
     assert_eq!(rewritten["certain"], serde_json::json!(["total(#d, 2)"]), "{rewritten:#}");
@@ -87,12 +86,12 @@ fn lost_messages_have_the_same_effect_on_sets() {
 fn streams_that_merge_have_labels() {
     let directory = directory();
     file(directory.path(), "program.ded", REMEMBERED);
-    let graph = file(
+    let graph = file_argument(
         directory.path(),
         "graph.yaml",
         "program: program.ded\ncomponents:\n  Source: { rules: [own] }\n  Sink: { rules: [state, total] }\n",
     );
-    let output = watershed(&["flow", "--format", "json", graph.to_str().expect("UTF-8")]);
+    let output = watershed(&["flow", "--format", "json", &graph]);
     let labels = &output.json()["labels"];
     assert_eq!(
         *labels,

@@ -5,14 +5,15 @@
 
 use super::schemas::{errors, strict};
 use serde_json::Value;
-use std::fs::{self, File};
+use std::fs::File;
 use std::io::Read as _;
 use std::path::Path;
 use std::process::{Child, Stdio};
 use std::time::Duration;
 use support::command::{
-    Output, binary, directory, eventually, file, signal_after, watershed, with_input,
+    Output, binary, directory, eventually, file, file_argument, signal_after, watershed, with_input,
 };
+use support::repository::read_text;
 use wait4::Wait4 as _;
 
 /// A correct program whose proof takes seconds.
@@ -57,7 +58,7 @@ fn measured(command: &str, program: &str, options: &[&str]) -> (Output, Duration
     process.stderr(File::create(&stderr).expect("a temporary file"));
     let child = process.spawn().expect("the binary starts");
     let ended = child.wait4().expect("the binary ends");
-    let [stdout, stderr] = [stdout, stderr].map(|path| fs::read_to_string(path).expect("UTF-8"));
+    let [stdout, stderr] = [stdout, stderr].map(read_text);
     (Output { code: ended.status.code(), stdout, stderr }, ended.rusage.utime + ended.rusage.stime)
 }
 
@@ -139,7 +140,7 @@ fn a_hangup_stays_ignored_under_nohup() {
 
     // The mask has a bit for each signal, from SIGHUP (1) on. SIGTERM (15) gets its handler later.
     let has_signal = |mask: &str, signal: u32| {
-        let status = fs::read_to_string(format!("/proc/{}/status", child.id())).expect("a status");
+        let status = read_text(format!("/proc/{}/status", child.id()));
         let bits = status.lines().find_map(|line| line.strip_prefix(mask)).expect("a mask");
         u128::from_str_radix(bits.trim(), 16).expect("a number") & (1 << (signal - 1)) != 0
     };
@@ -152,8 +153,8 @@ fn a_hangup_stays_ignored_under_nohup() {
 
 /// Starts a command on a program, with pipes that nobody reads until it has ended.
 fn with_stalled_readers(directory: &Path, program: &str, arguments: &[&str]) -> Child {
-    let program = file(directory, "program.ded", program);
-    waiting(&[arguments, &[program.to_str().expect("UTF-8")]].concat())
+    let program = file_argument(directory, "program.ded", program);
+    waiting(&[arguments, &[&program]].concat())
 }
 
 /// A program whose text does not fit into a pipe.
@@ -215,8 +216,8 @@ fn a_timeout_ends_a_command_whose_output_file_is_a_pipe_without_a_reader() {
 #[cfg_attr(not(feature = "z3"), ignore = "needs Z3")]
 fn a_signal_ends_a_proof() {
     let directory = directory();
-    let program = file(directory.path(), "hard.ded", HARD_TO_PROVE);
-    let child = waiting(&["prove", program.to_str().expect("UTF-8")]);
+    let program = file_argument(directory.path(), "hard.ded", HARD_TO_PROVE);
+    let child = waiting(&["prove", &program]);
     signal_after(&child, "-INT", Duration::from_millis(500));
     assert_eq!(ended(child).0, Some(130));
 }

@@ -1,7 +1,8 @@
 //! Runs as pictures and traces (`--format svg|itf`).
 
 use serde_json::Value;
-use support::command::{corpus, directory, file, watershed};
+use support::command::{corpus, directory, file_argument, json_answer, watershed};
+use support::repository::read_text;
 
 /// Programs with all kinds of runs: two runs that differ, loops that return to a state, loops with
 /// growing buffers, a run to a violation, and runs on ordered channels.
@@ -93,7 +94,7 @@ fn runs(answer: &Value) -> Vec<(usize, usize)> {
 fn traces_are_what_the_format_says() {
     let mut closed = 0;
     for program in SPREAD {
-        let answer = watershed(&["check", &corpus(program), "--format", "json"]).json();
+        let answer = json_answer(&["check", &corpus(program)]);
         for (number, (stem, cycle)) in (1..).zip(runs(&answer)) {
             let number = format!("{number}");
             let output =
@@ -138,8 +139,7 @@ fn traces_are_what_the_format_says() {
 fn a_trace_does_not_come_back_to_the_stem() {
     let directory = directory();
     let text = "nodes a, b; go(#a)@1; hello(#b)@async :- go(); hi(#b)@1; seen()@next :- hello(); seen()@next :- seen(); output seen;";
-    let path = file(directory.path(), "stem.ded", text);
-    let path = path.to_str().expect("UTF-8");
+    let path = &file_argument(directory.path(), "stem.ded", text);
     let schedule = "a ; b{hello(#b)} loop: a ; b";
     let output = watershed(&["replay", path, "--schedule", schedule, "--format", "itf"]);
     let trace: Value =
@@ -204,8 +204,8 @@ fn pictures_draw_the_steps_of_the_page_and_escape_what_programs_say() {
     let text = "nodes n1; vow(#n1, \"<script>alert(1)</script>\"); vow(#n1, \"]]>&\\\"'\"); \
                 got(X)@async :- vow(X); first(X) :- got(X), notin other(X); first(X)@next :- first(X); \
                 other(X) :- got(Y), vow(X), X != Y; other(X)@next :- other(X);";
-    let path = file(directory.path(), "script.ded", text);
-    let output = watershed(&["check", path.to_str().expect("UTF-8"), "--format", "svg"]);
+    let path = file_argument(directory.path(), "script.ded", text);
+    let output = watershed(&["check", &path, "--format", "svg"]);
     assert!(output.stdout.contains("&lt;script&gt;"), "{}{}", output.stdout, output.stderr);
     assert!(!output.stdout.contains("<script"), "{}", output.stdout);
 }
@@ -246,7 +246,7 @@ fn an_answer_goes_to_the_file_that_is_named() {
         "{}",
         output.stdout
     );
-    assert!(std::fs::read_to_string(&path).expect("the picture").contains("<svg"));
+    assert!(read_text(&path).contains("<svg"));
     let nowhere = directory.path().join("no").join("runs.svg");
     let output = watershed(&[
         "check",

@@ -1,6 +1,7 @@
 //! `prove`: its answers, their format, and its exit codes.
 
-use support::command::{corpus, directory, watershed, with_input};
+use support::command::{corpus, directory, json_answer, path_argument, watershed, with_input};
+use support::repository::read_text;
 use support::seeds;
 
 /// Returns a program on which `prove` fails sooner, unless campaigns run in full. The added rule
@@ -19,15 +20,15 @@ fn proofs_cover_all_instances() {
     assert_eq!((&json["verdict"], &json["scope"]), (&"confluent".into(), &"all-instances".into()));
     assert_eq!(json["basis"], "theorem:temporal-polarity");
     assert_eq!(json["polarity"].as_array().map(Vec::len), Some(8));
-    let check = watershed(&["check", &file, "--format", "json"]).json();
+    let check = json_answer(&["check", &file]);
     assert_eq!((&check["basis"], &check["scope"]), (&json["basis"], &json["scope"]));
-    let explored = watershed(&["explore", &file, "--format", "json"]).json();
+    let explored = json_answer(&["explore", &file]);
     assert_eq!(check["certain"], explored["certain"], "the model of one run is that of all");
     assert_eq!(check["ultimate_models"], explored["ultimate_models"]);
     let text = watershed(&["prove", &file]).stdout;
     assert!(text.starts_with("proved: for any number of nodes and any input"), "{text}");
     assert_eq!(
-        watershed(&["prove", &corpus("crdt/grow-only-set.ded"), "--format", "json"]).json()["basis"],
+        json_answer(&["prove", &corpus("crdt/grow-only-set.ded")])["basis"],
         "theorem:dedalus+"
     );
 }
@@ -36,8 +37,7 @@ fn proofs_cover_all_instances() {
 fn refuted_programs_have_two_runs_that_replay() {
     let file = corpus("counting/exact.ded");
     let directory = directory();
-    let path = directory.path().join("w.json");
-    let path = path.to_str().expect("UTF-8");
+    let path = &path_argument(directory.path(), "w.json");
     let output = watershed(&["prove", &file, "--format", "json", "--witness", path]);
     assert_eq!(output.code, Some(1));
     let json = output.json();
@@ -64,8 +64,7 @@ fn refuted_programs_have_two_runs_that_replay() {
 
 #[test]
 fn without_proof_and_counterexample_the_answer_is_inconclusive() {
-    let program =
-        failing_sooner(&std::fs::read_to_string(corpus("channels/turns.ded")).expect("a program"));
+    let program = failing_sooner(&read_text(corpus("channels/turns.ded")));
     let output = with_input(&["prove", "-", "--format", "json"], &program);
     assert_eq!(output.code, Some(3));
     let json = output.json();
@@ -120,7 +119,7 @@ fn rules_need_no_network_and_wrong_input_is_refused() {
 #[cfg_attr(not(feature = "z3"), ignore = "needs Z3")]
 fn state_that_is_overwritten_is_proved_if_updates_commute() {
     let file = corpus("crdt/two-phase-set-in-place.ded");
-    let json = watershed(&["prove", &file, "--format", "json"]).json();
+    let json = json_answer(&["prove", &file]);
     assert_eq!((&json["verdict"], &json["scope"]), (&"confluent".into(), &"all-instances".into()));
     assert_eq!(json["basis"], "proof:commuting-updates,temporal-polarity");
     assert!(
@@ -130,12 +129,11 @@ fn state_that_is_overwritten_is_proved_if_updates_commute() {
         "{json}"
     );
     // `check` gives the same answer from the proof, and a search confirms it.
-    let check = watershed(&["check", &file, "--format", "json"]).json();
+    let check = json_answer(&["check", &file]);
     assert_eq!((&check["basis"], &check["scope"]), (&json["basis"], &json["scope"]));
-    let explored = watershed(&["check", &file, "--no-theorems", "--format", "json"]).json();
+    let explored = json_answer(&["check", &file, "--no-theorems"]);
     assert_eq!((&explored["basis"], &explored["certain"]), (&"explored".into(), &check["certain"]));
-    let apparent =
-        watershed(&["prove", &corpus("crdt/split-by-case.ded"), "--format", "json"]).json();
+    let apparent = json_answer(&["prove", &corpus("crdt/split-by-case.ded")]);
     assert_eq!(apparent["basis"], "proof:catch-up,temporal-polarity");
 }
 

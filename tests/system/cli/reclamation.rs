@@ -1,24 +1,24 @@
 //! Tests `reclaim` as a command: the printed program, the file, exit codes and errors.
 
 use super::schemas::{errors, strict};
-use support::command::{corpus, directory, watershed, with_input};
+use support::command::{corpus, directory, json_answer, path_argument, watershed, with_input};
+use support::repository::read_text;
 
 #[test]
 fn the_new_program_is_printed_and_written() {
     let directory = directory();
-    let file = directory.path().join("small.ded");
-    let file = file.to_str().expect("UTF-8");
+    let file = &path_argument(directory.path(), "small.ded");
     let program = corpus("reclamation/unicast.ded");
     let output = watershed(&["reclaim", &program, "-o", file]);
     assert_eq!(output.code, Some(0), "{output:?}");
-    let written = std::fs::read_to_string(file).expect("the new program");
+    let written = read_text(file);
     assert!(
         output.stdout.starts_with("// derived: 1 of 1 log shrinks: log\n"),
         "{}",
         output.stdout
     );
     assert!(output.stdout.ends_with(&written));
-    let json = watershed(&["reclaim", &program, "--format", "json"]).json();
+    let json = json_answer(&["reclaim", &program]);
     assert_eq!(json["text"], written);
     assert_eq!(errors(&strict("reclaim"), &json), [""; 0]);
     assert_eq!(watershed(&["fmt", "--check", file]).code, Some(0));

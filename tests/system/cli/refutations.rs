@@ -1,7 +1,8 @@
 //! `prove` without a proof: it looks for small instances as counterexamples.
 
 use serde_json::Value;
-use support::command::{directory, file, watershed, with_input};
+use support::command::{directory, file_argument, json_answer, watershed, with_input};
+use support::repository::read_text;
 
 /// A register that keeps the last write. Its instance has one write.
 const REGISTER: &str = "nodes a, s; event put; output value; put(#a, 1)@1;
@@ -21,8 +22,7 @@ const LATE: &str = "nodes a, s; event put; output big; put(#a, 1)@1;
 #[test]
 fn a_small_instance_can_refute_a_program_that_its_own_does_not() {
     let directory = directory();
-    let program = file(directory.path(), "register.ded", REGISTER);
-    let program = program.to_str().expect("UTF-8");
+    let program = &file_argument(directory.path(), "register.ded", REGISTER);
     let witness = directory.path().join("w.json");
     let path = witness.to_str().expect("UTF-8");
     let output = watershed(&["prove", program, "--format", "json", "--witness", path]);
@@ -41,12 +41,12 @@ fn a_small_instance_can_refute_a_program_that_its_own_does_not() {
 
     // The witness file contains the instance. Without it, the runs do not replay on the program.
     assert_eq!(watershed(&["replay", program, "--schedule", path]).code, Some(0));
-    let text = std::fs::read_to_string(&witness).expect("a witness file");
+    let text = read_text(&witness);
     let mut of_no_instance: Value = serde_json::from_str(&text).expect("JSON");
     assert_eq!(of_no_instance["instance"], instance);
     of_no_instance.as_object_mut().expect("an object").remove("instance");
-    let other = file(directory.path(), "other.json", &of_no_instance.to_string());
-    let code = watershed(&["replay", program, "--schedule", other.to_str().expect("UTF-8")]).code;
+    let other = file_argument(directory.path(), "other.json", &of_no_instance.to_string());
+    let code = watershed(&["replay", program, "--schedule", &other]).code;
     assert_ne!(code, Some(0));
 
     let text = watershed(&["prove", program, "-v"]).stdout;
@@ -127,7 +127,7 @@ fn an_obligation_that_fails_refutes_nothing() {
 #[test]
 fn each_suggestion_has_an_instance_that_needs_it() {
     let program = "tests/golden/prove/assumptions/sharded-log.ded";
-    let json = watershed(&["prove", program, "--format", "json"]).json();
+    let json = json_answer(&["prove", program]);
     assert_eq!((&json["verdict"], &json["instance_excluded"]), (&"diffluent".into(), &true.into()));
 
     let suggestions = json["suggestions"].as_array().expect("a list");

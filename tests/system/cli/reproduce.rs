@@ -7,6 +7,7 @@ use std::path::Path;
 use std::process::Stdio;
 use std::time::Duration;
 use support::command::{Output, binary, directory, signal_after, watershed};
+use support::repository::{read_text, write_file};
 
 const DIFFLUENT: &str =
     "nodes n; g(#n); m(#n)@async :- g(#n); h(#n)@async :- g(#n); seen() :- m(), h(); output seen;";
@@ -17,13 +18,12 @@ fn artifact(rows: &str) -> tempfile::TempDir {
     let all = directory();
     let folder = all.path().join("small");
     std::fs::create_dir(&folder).expect("a folder");
-    std::fs::write(folder.join("diffluent.ded"), DIFFLUENT).expect("a program");
-    std::fs::write(folder.join("confluent.ded"), CONFLUENT).expect("a program");
-    std::fs::write(
+    write_file(folder.join("diffluent.ded"), DIFFLUENT);
+    write_file(folder.join("confluent.ded"), CONFLUENT);
+    write_file(
         folder.join("published.toml"),
         format!("paper = \"A paper\"\nread = \"paper\"\n{rows}"),
-    )
-    .expect("rows");
+    );
     all
 }
 
@@ -191,8 +191,8 @@ fn the_page_plots_published_curves_beside_ours() {
 #[test]
 fn the_page_shows_no_file_that_a_command_may_not_read() {
     let all = artifact("[[row]]\nname = 'r'\npublished = 'x'\ncommand = ['flow', 'graph.yaml']");
-    std::fs::write(all.path().join("private"), "SECRET").expect("a file");
-    std::fs::write(all.path().join("small/graph.yaml"), "program: ../private").expect("a graph");
+    write_file(all.path().join("private"), "SECRET");
+    write_file(all.path().join("small/graph.yaml"), "program: ../private");
 
     let output = reproduce(all.path(), &["--format", "html"]);
     assert!(output.stderr.contains("E0612"), "{output:?}");
@@ -278,7 +278,7 @@ fn a_missing_file_is_an_error_and_nothing_is_written() {
         let broken = AGREE.replace("join", "broken").replace("diffluent.ded", program);
         let all = artifact(&format!("{AGREE}{broken}"));
         let folder = all.path().join("small");
-        std::fs::write(folder.join("includes.ded"), "include \"gone.ded\";").expect("a program");
+        write_file(folder.join("includes.ded"), "include \"gone.ded\";");
 
         let output = reproduce(all.path(), &["--write"]);
         assert_eq!((output.code, output.stdout.as_str()), (Some(2), ""), "{output:?}");
@@ -308,20 +308,16 @@ fn what_is_written_is_what_is_compared() {
     let all = artifact(&format!("{AGREE}{chart}"));
     let output = reproduce(all.path(), &["small", "--own", "--write"]);
     assert_eq!((output.code, output.stderr.as_str()), (Some(0), ""), "{output:?}");
-    let results = std::fs::read_to_string(all.path().join("small/results.md")).expect("results.md");
+    let results = read_text(all.path().join("small/results.md"));
     assert!(
         results.contains("| join |  | A paper |  |  | our model | diffluent | diffluent | agree |"),
         "{results}"
     );
-    assert!(
-        std::fs::read_to_string(all.path().join("small/figures/bars.svg"))
-            .expect("bars")
-            .contains("<svg")
-    );
+    assert!(read_text(all.path().join("small/figures/bars.svg")).contains("<svg"));
     for options in [&[][..], &["--own"]] {
         assert_eq!(reproduce(all.path(), options).stderr, "", "nothing differs now");
     }
-    std::fs::write(all.path().join("small/results.md"), results + "more").expect("a changed file");
+    write_file(all.path().join("small/results.md"), results + "more");
     assert!(reproduce(all.path(), &[]).stderr.contains("W1501"));
 }
 
@@ -414,12 +410,11 @@ fn the_programs_of_the_authors_run_in_their_clone() {
 
     let lossy = "include \"edb.ded\"; m(B, X)@async :- g(A, X), to(A, B); pre(X) :- g(_, X)@1; post(X) :- m(_, X); \
                  m(A, X)@next :- m(A, X);";
-    std::fs::write(programs.join("delivery/simplog.ded"), lossy).expect("a program");
-    std::fs::write(
+    write_file(programs.join("delivery/simplog.ded"), lossy);
+    write_file(
         programs.join("delivery/edb.ded"),
         "to(\"a\", \"b\")@1; to(\"a\", \"c\")@1; g(\"a\", \"x\")@1;",
-    )
-    .expect("facts");
+    );
     let incomplete = watershed(&[&["reproduce"][..], &options].concat());
     assert_eq!(incomplete.code, Some(2), "{incomplete:?}");
     assert!(incomplete.stderr.contains("deliv_assert.ded"), "{incomplete:?}");
@@ -428,7 +423,7 @@ fn the_programs_of_the_authors_run_in_their_clone() {
     let arguments = rows.flat_map(|row| row["arguments"].as_array().expect("arguments"));
     for file in arguments.filter_map(Value::as_str).filter(|word| word.ends_with(".ded")) {
         if !programs.join(file).exists() {
-            std::fs::write(programs.join(file), "").expect("an empty program");
+            write_file(programs.join(file), "");
         }
     }
     let json = watershed(&[&["reproduce"][..], &options].concat()).json();
@@ -584,7 +579,7 @@ fn a_figure_that_cannot_be_drawn_or_differs_is_told() {
     let written = reproduce(all.path(), &["--write"]);
     assert_eq!((written.code, written.stderr.as_str()), (Some(0), ""), "{written:?}");
     let picture = all.path().join("small/run.svg");
-    std::fs::write(&picture, "<svg></svg>").expect("a changed picture");
+    write_file(&picture, "<svg></svg>");
     assert!(reproduce(all.path(), &[]).stderr.contains("run.svg` is out of date"));
     std::fs::remove_file(&picture).expect("removed");
     std::fs::create_dir(&picture).expect("a directory in its place");
@@ -603,7 +598,7 @@ fn a_signal_ends_it_with_what_was_found() {
         "[[row]]\nname = \"endless\"\npublished = \"confluent\"\ncommand = [\"explore\", \"endless.ded\"]\n",
     );
     let counter = "nodes n; tick(#n, 0)@1; tick(#n, X + 1)@next :- tick(#n, X);";
-    std::fs::write(all.path().join("small/endless.ded"), counter).expect("a program");
+    write_file(all.path().join("small/endless.ded"), counter);
     let child = binary()
         .args(["reproduce", "--format", "json", "--artifacts", &all.path().display().to_string()])
         .stdout(Stdio::piped())

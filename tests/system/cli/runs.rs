@@ -1,6 +1,6 @@
 //! `run`: in rounds, and with a random seed.
 
-use support::command::{corpus, strings, watershed, with_input};
+use support::command::{corpus, json_answer, strings, watershed, with_input};
 
 #[test]
 fn a_run_ends_and_its_schedule_replays() {
@@ -11,8 +11,7 @@ fn a_run_ends_and_its_schedule_replays() {
         let json = output.json();
         assert_eq!(json["verdict"], "ended");
         let schedule = json["schedule"].as_str().expect("a schedule");
-        let replayed =
-            watershed(&["replay", &file, "--schedule", schedule, "--format", "json"]).json();
+        let replayed = json_answer(&["replay", &file, "--schedule", schedule]);
         assert_eq!(replayed["runs"][0]["ultimate_model"], json["ultimate_model"], "{options:?}");
     }
 }
@@ -21,7 +20,7 @@ fn a_run_ends_and_its_schedule_replays() {
 fn seeds_decide_the_run() {
     let file = corpus("kvs/diverging.ded");
     let model = |seed: &str| {
-        let json = watershed(&["run", &file, "--seed", seed, "--format", "json"]).json();
+        let json = json_answer(&["run", &file, "--seed", seed]);
         strings(&json["ultimate_model"]).join(" ")
     };
     assert_eq!(model("3"), model("3"));

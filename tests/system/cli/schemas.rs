@@ -4,9 +4,11 @@
 use jsonschema::Validator;
 use serde_json::Value;
 use std::path::Path;
-use support::command::{corpus, directory, file, watershed, with_input};
+use support::command::{
+    corpus, directory, file, file_argument, json_answer, path_argument, watershed, with_input,
+};
 use support::golden::assert_file;
-use support::repository::root;
+use support::repository::{read_text, root};
 use support::seeds;
 
 /// With `WATERSHED_BLESS=1`, this test writes the schema instead of comparing it.
@@ -104,12 +106,12 @@ fn what_each_command_prints_validates() {
     for command in ["check", "explore", "classify", "prove", "run", "test"] {
         let validator = validator(command);
         for program in spread().into_iter().filter(|program| is_sampled(command, program)) {
-            let json = watershed(&[command, &program, "--format", "json"]).json();
+            let json = json_answer(&[command, &program]);
             validate(&validator, &json, &format!("{command} {program}"));
             verdicts.push(json["verdict"].to_string());
             bases.push(json["basis"].to_string());
         }
-        let usage = watershed(&[command, "--no-such-option", "--format", "json"]).json();
+        let usage = json_answer(&[command, "--no-such-option"]);
         validate(&validator, &usage, &format!("{command} with a wrong option"));
     }
     let flow = validator("flow");
@@ -122,7 +124,7 @@ fn what_each_command_prints_validates() {
         "papers/marriage.ded",
         "no/such.yaml",
     ] {
-        let json = watershed(&["flow", &corpus(program), "--format", "json"]).json();
+        let json = json_answer(&["flow", &corpus(program)]);
         validate(&flow, &json, program);
         verdicts.push(json["verdict"].to_string());
     }
@@ -135,7 +137,7 @@ fn what_each_command_prints_validates() {
         "no/such.ded",
     ];
     for program in programs.into_iter().filter(|program| is_sampled("coordinate", program)) {
-        let json = watershed(&["coordinate", &corpus(program), "--format", "json"]).json();
+        let json = json_answer(&["coordinate", &corpus(program)]);
         validate(&coordinate, &json, &format!("coordinate {program}"));
         verdicts.push(json["verdict"].to_string());
     }
@@ -199,10 +201,10 @@ fn what_commands_without_a_program_print_validates() {
         validate(&reproduced, &json, &format!("reproduce {arguments:?}"));
     }
     for code in ["W0201", "E9999"] {
-        let json = watershed(&["explain", code, "--format", "json"]).json();
+        let json = json_answer(&["explain", code]);
         validate(&validator("explain"), &json, code);
     }
-    validate(&validator("explain"), &watershed(&["explain", "--format", "json"]).json(), "explain");
+    validate(&validator("explain"), &json_answer(&["explain"]), "explain");
 }
 
 #[test]
@@ -228,8 +230,7 @@ fn what_bounds_faults_and_warnings_print_validates() {
     }
     let failing = directory();
     file(failing.path(), "a.ded", "// expect: diffluent\n// expect: states 1\nq(#a);\n");
-    let json =
-        watershed(&["test", failing.path().to_str().expect("UTF-8"), "--format", "json"]).json();
+    let json = json_answer(&["test", failing.path().to_str().expect("UTF-8")]);
     assert_eq!(json["verdict"], "not-met");
     validate(&validator("test"), &json, "test");
 }
@@ -237,16 +238,14 @@ fn what_bounds_faults_and_warnings_print_validates() {
 #[test]
 fn witnesses_and_their_replays_validate() {
     let directory = directory();
-    let path = directory.path().join("w.json");
-    let path = path.to_str().expect("UTF-8");
+    let path = &path_argument(directory.path(), "w.json");
     let replays = validator("replay");
     for program in
         ["papers/marriage.ded", "commit/2pc-mutant-hasty.ded", "kvs/diverging-resend.ded"]
             .map(corpus)
     {
         watershed(&["check", &program, "--witness", path, "-q"]);
-        let mut witness: Value =
-            serde_json::from_str(&std::fs::read_to_string(path).expect("a witness")).expect("JSON");
+        let mut witness: Value = serde_json::from_str(&read_text(path)).expect("JSON");
         validate(&validator("witness"), &witness, &program);
         let replay = |schedule: &str, options: &[&str]| {
             let output = watershed(
@@ -261,8 +260,8 @@ fn witnesses_and_their_replays_validate() {
         assert_eq!(replay("nobody", &[]), Some(2));
         if witness["witness"].is_object() {
             witness["witness"]["schedules"][0]["holds"] = false.into();
-            let edited = file(directory.path(), "edited.json", &witness.to_string());
-            assert_eq!(replay(edited.to_str().expect("UTF-8"), &[]), Some(1));
+            let edited = file_argument(directory.path(), "edited.json", &witness.to_string());
+            assert_eq!(replay(&edited, &[]), Some(1));
         }
     }
 }
@@ -271,7 +270,7 @@ fn witnesses_and_their_replays_validate() {
 /// steps. This test tries each alternative.
 #[test]
 fn the_example_of_the_interface_validates() {
-    let page = std::fs::read_to_string(root().join("docs/interface.md")).expect("a page");
+    let page = read_text(root().join("docs/interface.md"));
     let block = page
         .split("## JSON")
         .nth(1)
@@ -363,7 +362,7 @@ fn tables_and_declarations_validate() {
         let validator = validator(command);
         for model in ["coordinate/backup", "equiv/register-ties"] {
             let file = format!("tests/golden/{model}.ded");
-            let json = watershed(&[command, &file, "--format", "json"]).json();
+            let json = json_answer(&[command, &file]);
             assert!(json["verdict"].is_string(), "{json}");
             validate(&validator, &json, model);
         }

@@ -1,14 +1,13 @@
 //! Programs with unknown inputs: answers, values, witness files, and errors.
 
-use support::command::{corpus, directory, watershed};
+use support::command::{corpus, directory, json_answer, path_argument, watershed};
 
 #[test]
 #[cfg_attr(not(feature = "z3"), ignore = "needs Z3")]
 fn an_answer_for_some_values_names_them_and_replays() {
     let file = corpus("unknown/writers.ded");
     let directory = directory();
-    let path = directory.path().join("w.json");
-    let path = path.to_str().expect("UTF-8");
+    let path = &path_argument(directory.path(), "w.json");
     let output = watershed(&["check", &file, "--format", "json", "--witness", path]);
     assert_eq!(output.code, Some(1));
     let json = output.json();
@@ -39,7 +38,7 @@ fn an_answer_for_some_values_names_them_and_replays() {
 #[cfg_attr(not(feature = "z3"), ignore = "needs Z3")]
 fn an_answer_for_all_values_has_its_cases() {
     let file = corpus("unknown/writers-unique.ded");
-    let json = watershed(&["check", &file, "--format", "json"]).json();
+    let json = json_answer(&["check", &file]);
     assert_eq!((&json["verdict"], &json["basis"]), (&"confluent".into(), &"explored".into()));
     assert_eq!(json["valuations"]["cases"].as_array().map(Vec::len), Some(1));
     assert_eq!(json["valuations"]["cases"][0]["searched"], 90);

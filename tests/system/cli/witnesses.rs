@@ -1,17 +1,17 @@
 //! Witness files: they are written, replayed, and edited.
 
 use serde_json::Value;
-use support::command::{corpus, directory, file, watershed};
+use support::command::{corpus, directory, file_argument, path_argument, watershed};
+use support::repository::read_text;
 
 const MARRIAGE: &str = "papers/marriage.ded";
 
 fn witness(program: &str) -> (tempfile::TempDir, String, Value) {
     let directory = directory();
-    let path = directory.path().join("w.json").to_str().expect("UTF-8").to_string();
+    let path = path_argument(directory.path(), "w.json");
     let output = watershed(&["check", &corpus(program), "--witness", &path, "-q"]);
     assert_eq!(output.code, Some(1));
-    let json =
-        serde_json::from_str(&std::fs::read_to_string(&path).expect("a witness")).expect("JSON");
+    let json = serde_json::from_str(&read_text(&path)).expect("JSON");
     let left: Vec<_> = std::fs::read_dir(directory.path()).expect("a directory").collect();
     assert_eq!(left.len(), 1, "nothing but the witness is left: {left:?}");
     (directory, path, json)
@@ -38,24 +38,16 @@ fn a_written_witness_replays() {
 fn a_json_report_is_a_witness_too() {
     let report = watershed(&["check", &corpus(MARRIAGE), "--format", "json"]).stdout;
     let directory = directory();
-    let path = file(directory.path(), "report.json", &report);
-    let output =
-        watershed(&["replay", &corpus(MARRIAGE), "--schedule", path.to_str().expect("UTF-8")]);
+    let path = file_argument(directory.path(), "report.json", &report);
+    let output = watershed(&["replay", &corpus(MARRIAGE), "--schedule", &path]);
     assert_eq!(output.code, Some(0), "{output:#?}");
 }
 
 fn edited(program: &str, edit: impl Fn(&mut Value)) -> support::command::Output {
     let (directory, _, mut json) = witness(program);
     edit(&mut json);
-    let path = file(directory.path(), "edited.json", &json.to_string());
-    watershed(&[
-        "replay",
-        &corpus(program),
-        "--schedule",
-        path.to_str().expect("UTF-8"),
-        "--format",
-        "json",
-    ])
+    let path = file_argument(directory.path(), "edited.json", &json.to_string());
+    watershed(&["replay", &corpus(program), "--schedule", &path, "--format", "json"])
 }
 
 #[test]

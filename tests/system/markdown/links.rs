@@ -3,8 +3,8 @@
 
 use super::{Piece, pieces};
 use std::collections::HashMap;
-use std::fs;
 use std::path::Path;
+use support::repository::read_text;
 
 /// The folders of the repository. If text in code style starts with one of them, it must name an
 /// existing file.
@@ -21,7 +21,7 @@ const FOLDERS: [&str; 8] = [
 
 /// Returns an error message for each wrong link and file name of a page.
 pub(crate) fn mistakes(page: &Path, root: &Path) -> Vec<String> {
-    let text = fs::read_to_string(page).expect("a page");
+    let text = read_text(page);
     let directory = page.parent().expect("a page is in a directory");
     let mut mistakes = Vec::new();
     for line in prose(&text) {
@@ -77,7 +77,7 @@ pub(crate) fn targets(line: &str) -> Vec<&str> {
 
 /// Returns the link names of all headings of a page.
 fn anchors(page: &Path) -> Vec<String> {
-    let text = fs::read_to_string(page).expect("a page");
+    let text = read_text(page);
     let (mut anchors, mut met) = (Vec::new(), HashMap::new());
     for line in prose(&text) {
         let Some(heading) = line

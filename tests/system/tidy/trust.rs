@@ -7,8 +7,7 @@
 use super::code::{code_of, without_tests};
 use super::{Source, names, none, sources};
 use std::collections::BTreeSet;
-use std::fs;
-use support::repository::root;
+use support::repository::{read_text, root};
 
 /// For each part outside, the trusted files that may call it, below `src/` and without `.rs`.
 ///
@@ -114,7 +113,7 @@ struct Part {
 
 /// Returns the lines of the section.
 fn section() -> Vec<String> {
-    let page = fs::read_to_string(root().join("ARCHITECTURE.md")).expect("a readable page");
+    let page = read_text(root().join("ARCHITECTURE.md"));
     let lines = page.lines().skip_while(|line| *line != "## What must be trusted").skip(1);
     lines.take_while(|line| !line.starts_with("## ")).map(String::from).collect()
 }
@@ -171,7 +170,7 @@ fn uses(source: &Source, path: &str) -> bool {
     // Some modules have the name of another crate, such as `stepper::system::network`.
     let owner = crate_of(path).rsplit('/').next().expect("a path has a last segment");
     let manifest = root().join(crate_of(&source.file)).join("Cargo.toml");
-    let manifest = fs::read_to_string(manifest).expect("a readable manifest");
+    let manifest = read_text(manifest);
     let dependencies = manifest.split("[dev-dependencies]").next().unwrap_or_default();
     let is_dependency = dependencies.lines().any(|line| line.starts_with(&format!("{owner}.")));
     let qualified = path.split('/').skip(2).collect::<Vec<_>>().join("::");

@@ -25,7 +25,7 @@ use std::fmt::Write as _;
 use std::path::PathBuf;
 use std::time::Instant;
 use support::load::Source;
-use support::repository::root;
+use support::repository::{read_text, root, write_file};
 use support::seeds;
 
 /// A row of the published table, the program that was written for it, and the expected results.
@@ -117,7 +117,7 @@ pub(super) fn checked(program: &str) -> Program {
 /// Returns the cells of the published table, row by row.
 fn published() -> Vec<Vec<String>> {
     let file = root().join("paper-artifacts/lineage-2015/published.tsv");
-    let text = std::fs::read_to_string(file).expect("the published table");
+    let text = read_text(file);
     text.lines().skip(1).map(|line| line.split('\t').map(str::to_string).collect()).collect()
 }
 
@@ -289,8 +289,7 @@ fn compare_with(file: &PathBuf, table: &str) {
         .split_once("\n\n")
         .map_or((rest, String::new()), |(old, after)| (old, format!("\n{after}")));
     if support::golden::is_blessing() {
-        std::fs::write(file, format!("{before}{table}{after}"))
-            .expect("a file that can be written");
+        write_file(file, format!("{before}{table}{after}"));
         return;
     }
     let old = format!("{TITLE}{old}");
