@@ -99,13 +99,13 @@ pub enum Storage<'c> {
     /// (`--checkpoint`).
     File(Checkpoints),
     /// With the workers of this and other processes.
-    Cluster(&'c mut dyn SharedStore),
+    Shared(&'c mut dyn SharedStore),
 }
 
 impl Storage<'_> {
     /// Returns the workers of the other processes, if there are any.
     pub fn remote_workers(&self) -> RemoteWorkers {
-        if let Storage::Cluster(store) = self { store.remote_workers() } else { Vec::new() }
+        if let Storage::Shared(store) = self { store.remote_workers() } else { Vec::new() }
     }
 
     /// Returns the slot for the next search in the checkpoint file, if there is one. `identity`
@@ -127,7 +127,7 @@ pub struct Driver<S> {
     /// The size of the search at its latest pause, or at its end. Checkpoints include it, so that a
     /// resumed search reports the same sizes as an uninterrupted one.
     pub progress: SearchProgress,
-    /// The states, unless they are in a cluster.
+    /// The states, unless they are in a shared store.
     shards: ShardedStore,
     /// Where checkpoints are written.
     slot: Option<CheckpointSlot>,
@@ -141,7 +141,7 @@ impl<S: ResumableSearch> Driver<S> {
     /// `identity` describes the search, usually by its program and options. A checkpoint that was
     /// written with another identity is ignored.
     pub fn new(mut search: S, identity: &dyn Debug, storage: &mut Storage<'_>) -> Self {
-        if let Storage::Cluster(store) = storage {
+        if let Storage::Shared(store) = storage {
             store.open(search.has_wide_states());
         }
 
@@ -250,7 +250,7 @@ fn select_store<'s>(
     storage: &'s mut Storage<'_>,
 ) -> &'s mut dyn StateStore {
     match storage {
-        Storage::Cluster(shared) => *shared,
+        Storage::Shared(shared) => *shared,
         Storage::Memory | Storage::File(_) => shards,
     }
 }

@@ -163,7 +163,7 @@ impl SearchBackend {
             SearchBackend::Local(None) => Storage::Memory,
             SearchBackend::Local(Some(checkpoints)) => Storage::File(checkpoints.clone()),
             #[cfg(feature = "timely")]
-            SearchBackend::Distributed { workers, .. } => Storage::Cluster(&mut **workers),
+            SearchBackend::Distributed { workers, .. } => Storage::Shared(&mut **workers),
         }
     }
 

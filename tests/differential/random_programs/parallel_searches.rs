@@ -55,7 +55,7 @@ fn compare(
             clippy::redundant_closure,
             reason = "the closure shortens the lifetime of the trait object"
         )]
-        let storage = store.map_or(Storage::Memory, |store| Storage::Cluster(store));
+        let storage = store.map_or(Storage::Memory, |store| Storage::Shared(store));
         explore_instance_in(
             program,
             options,

@@ -160,7 +160,7 @@ impl<'d> ReferenceSearches<'d> {
 
     fn start_search(&mut self, storage: &mut Storage<'_>) {
         let Task { program, budget, .. } = &self.task;
-        if let Storage::Cluster(store) = storage {
+        if let Storage::Shared(store) = storage {
             // The reference search cannot be distributed.
             store.note_unused();
         }
