@@ -3,9 +3,7 @@
 //! Only this crate prints and exits. A subcommand turns its arguments into a command of the library
 //! and its settings, and decides nothing. If that returns an [`Error`], [`main`] reports it.
 //!
-//! To add a command, first write it in the library (`watershed::commands`). Here, write a file with
-//! a clap struct for its arguments and a function `run`. Then add it to [`Command`], to
-//! `Command::run`, and to `GROUPS` in `commands/definition.rs`.
+//! The recipe for a new command is atop `src/library/watershed/commands.rs`.
 
 mod check;
 mod classify;

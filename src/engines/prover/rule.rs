@@ -42,11 +42,16 @@
 //!
 //! 2. Add the line `mod directly; directly::Directly,` to the table in `rules.rs`.
 //!
-//! The rule now gets the first turn at each property and lemma, and certificates name it. Answers
-//! give its `reason` and cite it as `run-axioms`, and `--without run-axioms` switches it off. Its
-//! proofs cover only the declared faults, and list the assumptions of their axioms and all that
-//! the translation has built in. The fields of its struct are its state, and it can override
-//! [`Rule::prove`] to search for an outline.
+//! The rule now gets one turn at each property and lemma, before all standard rules, so it cannot
+//! use what those prove. For an induction hypothesis, pass `&[claim]` to `query`, and for axioms of
+//! your own, see [`crate::axioms`]. The fields of its struct are its state, and it can override
+//! [`Rule::prove`] to search for an outline. [`checked_obligations`] guards it against some
+//! mistakes.
+//!
+//! Certificates name the rule. Answers give its `reason` and cite it as `run-axioms`, and
+//! `--without run-axioms` switches it off. Its proofs cover only the declared faults, which may be
+//! fewer than a standard rule would cover. They list the assumptions of their axioms and all that
+//! the translation has built in.
 //!
 //! A rule that is to stay needs a wrong program for each of its conditions, in
 //! `tests/differential/proofs/obligations.rs`, and a row in the survey. A [`Mechanism`] of the same
@@ -54,13 +59,13 @@
 //! schedule, or to work on confluence, it must become a [standard](RuleName::Standard) rule.
 
 use crate::claims::{ClaimEvidence, ClaimId, Ledger, Outline, RuleName, used_claims};
-use crate::context::Context;
+use crate::context::{Context, covers_fair_runs};
 use crate::guess::Guesser;
 use crate::meter::{Meter, Metered};
 use crate::rations;
 use semantics::mechanism::Mechanism;
 use smt::instantiation::{PortfolioEntry, QueryResult};
-use smt::terms::Axiom;
+use smt::terms::{Axiom, AxiomSource};
 use std::sync::Arc;
 
 /// One way to prove claims about all instances.
@@ -75,7 +80,8 @@ pub(crate) trait Rule {
     /// outline. The outline may come from a certificate, so it is not trusted.
     ///
     /// **Soundness.** A proved claim may be used through an axiom whose source it is, or else must
-    /// be added to [`Outline::needs`]. An assumption must be the source of an axiom.
+    /// be added to [`Outline::needs`]. A safety claim must not use one about fair runs, because its
+    /// own run may be unfair or cut off. An assumption must be the source of an axiom.
     fn obligations(
         &mut self,
         prover: &mut Prover<'_>,
@@ -88,7 +94,7 @@ pub(crate) trait Rule {
     fn prove(&mut self, prover: &mut Prover<'_>, claim: ClaimId) -> Option<ClaimEvidence> {
         let mut outline = Outline::default();
         let mut queries = Vec::new();
-        for Query { title, axioms } in self.obligations(prover, claim, &mut outline)? {
+        for Query { title, axioms } in checked_obligations(self, prover, claim, &mut outline)? {
             let effort = prover.meter.effort(rations::ALL);
             let result = prover.meter.refute(vec![PortfolioEntry::only(axioms)], effort);
             let QueryResult::Unsatisfiable(mut refutation) = result else { return None };
@@ -109,6 +115,44 @@ pub(crate) trait Rule {
             }
         }
     }
+}
+
+/// Returns [`Rule::obligations`]. A rule that is not standard gets only what cannot be misused:
+///
+/// - claims that the program states, and those about fair runs only if the axioms cover them;
+/// - for a safety claim, no claim about fair runs;
+/// - its own claim only as an induction hypothesis, whose name starts with `hypothesis.`.
+///
+/// Leaving out an axiom is always sound. The rule must also have at least one obligation.
+pub(crate) fn checked_obligations(
+    rule: &mut (impl Rule + ?Sized),
+    prover: &mut Prover<'_>,
+    claim: ClaimId,
+    outline: &mut Outline,
+) -> Option<Vec<Query>> {
+    if let RuleName::Standard(_) = rule.name() {
+        return rule.obligations(prover, claim, outline);
+    }
+    let entry = &prover.ledger[claim];
+    let is_fair = entry.claim.is_about_fair_runs();
+    if entry.property.or(entry.hint).is_none()
+        || (is_fair && !covers_fair_runs(prover.context.program))
+    {
+        return None;
+    }
+
+    let mut queries = rule.obligations(prover, claim, outline)?;
+    let is_usable = |used| used != claim && (is_fair || !prover.ledger.is_about_fair_runs(used));
+    for query in &mut queries {
+        query.axioms.retain(|axiom| match axiom.source {
+            AxiomSource::Claim(used) if used == claim.index() => {
+                axiom.name.starts_with("hypothesis.")
+            }
+            AxiomSource::Claim(used) => is_usable(ClaimId::new(used)),
+            _ => true,
+        });
+    }
+    (!queries.is_empty() && outline.needs.iter().copied().all(is_usable)).then_some(queries)
 }
 
 /// An obligation as axioms, which must have no model.
@@ -161,5 +205,69 @@ impl<'p> Prover<'p> {
 impl Metered for Prover<'_> {
     fn meter(&mut self) -> &mut Meter {
         &mut self.meter
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{ProofLimits, ProofTask};
+    use smt::terms::SmtTerm;
+
+    /// Assumes both claims of the program, whichever it is asked for.
+    struct Careless;
+
+    impl Rule for Careless {
+        fn name(&self) -> RuleName {
+            RuleName::Own { name: "careless", reason: "" }
+        }
+
+        fn applies(&self, _: &Ledger<'_>, _: ClaimId) -> bool {
+            true
+        }
+
+        fn obligations(
+            &mut self,
+            _: &mut Prover<'_>,
+            _: ClaimId,
+            _: &mut Outline,
+        ) -> Option<Vec<Query>> {
+            let assume = |id| {
+                Axiom::fact("claim", SmtTerm::truth(false)).because(AxiomSource::Claim(id), "")
+            };
+            Some(vec![Query { title: String::new(), axioms: vec![assume(0), assume(1)] }])
+        }
+    }
+
+    fn axioms_left(claim: usize, crashes: u32) -> Option<usize> {
+        let text = "nodes a; never bad; finally good; p(#a, 1); good() :- p(1); bad() :- p(2);";
+        let program = &mut model::program(text).expect("a program");
+        program.faults.crashes = crashes;
+        let analysis = &classifier::analyze(program);
+        let task = ProofTask {
+            program,
+            analysis,
+            properties: &[],
+            outcome: false,
+            theory: crate::theory::RUNS,
+        };
+        let budget = Default::default();
+        let context = Context::new(task, ProofLimits::FIRST, &budget);
+        let prover = &mut Prover::new(&context);
+        let queries = checked_obligations(
+            &mut Careless,
+            prover,
+            ClaimId::new(claim),
+            &mut Outline::default(),
+        )?;
+        Some(queries[0].axioms.len())
+    }
+
+    #[test]
+    fn a_new_rule_gets_neither_its_own_claim_nor_fairness_that_a_run_may_lack() {
+        assert_eq!(
+            [axioms_left(0, 0), axioms_left(1, 0), axioms_left(1, 1)],
+            [Some(0), Some(1), None]
+        );
     }
 }

@@ -3,10 +3,18 @@
 //!
 //! # Adding a command
 //!
-//! 1. Write a file here with a type that implements [`Command`], and add its line below.
-//!    `commands/classify.rs` is a short one. Its result implements `questions::report::Answer`.
-//! 2. For the command line, follow the recipe atop `src/apps/cli/commands.rs`.
-//! 3. If it has a new JSON object, add that to `schema.rs`.
+//! 1. Write a file here with a type that implements [`Command`], and add its line below. `run`
+//!    ends with `session.conclude`, which takes a `questions::report::Answer`. `Recheck` in
+//!    `commands/prove.rs` has both in one file, whereas a large analysis keeps its answer in
+//!    `questions`. `settings.load()` gives the lowered program, and `read_model` also the written
+//!    one, as in `commands/expand.rs`. [`Checker::ask`](crate::Checker::ask) now takes the command.
+//! 2. If it has a new JSON object, add that to `schema.rs`.
+//! 3. Write a file in `src/apps/cli/commands/` with a clap struct and a function `run`. Add its
+//!    module, its variant and its arm to `src/apps/cli/commands.rs`, and its name to `GROUPS` in
+//!    `commands/definition.rs`. New arguments for files go into `invocation/outputs.rs`.
+//! 4. Add it to the lists in `tests/system/cli/invalid_input.rs` and `option_pairs.rs`, and to
+//!    `docs/interface.md`, `commands.md` and `library.md`. Then update what is generated, with
+//!    `WATERSHED_BLESS=1 cargo test --test system -- cli::schemas feature_tables::`.
 
 pub mod check;
 pub mod classify;

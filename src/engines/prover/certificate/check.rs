@@ -12,7 +12,7 @@ use crate::context::{Context, ProofTask};
 use crate::cubes;
 use crate::obstacle::program_obstacle;
 use crate::rations::ProofLimits;
-use crate::rule::{Prover, Query};
+use crate::rule::{Prover, Query, checked_obligations};
 use crate::rules::catch_up::can_compare_runs;
 use crate::support::{Justification, ProvedGoal, Support, follow_proof};
 use crate::translate::PredicateId;
@@ -253,11 +253,15 @@ impl AttemptChecker<'_> {
             let is_query = matches!(method, Method::Query);
             return Err(if is_query { "needs fair runs without faults" } else { WRONG_METHOD });
         }
-        let queries =
-            rule.obligations(&mut self.prover, claim, &mut outline).ok_or(WRONG_METHOD)?;
+        let queries = checked_obligations(&mut *rule, &mut self.prover, claim, &mut outline)
+            .ok_or(WRONG_METHOD)?;
         // The rule may need claims that the certificate has not listed.
         if !self.prover.ledger.unproved_among(&outline.needs).is_empty() {
             return Err(WRONG_METHOD);
+        }
+        if let Method::Rule(..) = method {
+            // Only standard rules are known to validate the other fields.
+            outline = Outline { needs: outline.needs, ..Outline::default() };
         }
         Ok((Justification::new(rule.name(), outline), queries))
     }
