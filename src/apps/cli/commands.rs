@@ -203,10 +203,11 @@ pub fn main(arguments: Vec<OsString>, meter: MemoryMeter) -> Exit {
 
     let request = format::request(name, matches, &arguments, &cli);
     let mut invocation = Invocation::new(request, cli.color, meter);
+    invocation.is_follower = format::is_follower(matches);
     // An interactive command waits for input and does not look at the flag that a signal sets, so
     // signals end it directly.
     if !cli.command.is_interactive() {
-        invocation.start_watchdog(format::is_follower(matches));
+        invocation.start_watchdog();
     }
 
     let result = execute(&cli.command, subcommand, matches, &mut invocation);

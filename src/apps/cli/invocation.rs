@@ -37,6 +37,8 @@ pub(crate) struct Invocation {
     pub session: Session,
     /// The host of that session.
     pub terminal: Arc<Terminal>,
+    /// Whether another process of a distributed search prints the answer.
+    pub is_follower: bool,
     meter: MemoryMeter,
     /// Set by the first signal.
     interrupted: Arc<AtomicBool>,
@@ -53,6 +55,7 @@ impl Invocation {
         Invocation {
             session: Session::new(request, terminal.clone()),
             terminal,
+            is_follower: false,
             meter,
             interrupted: Arc::default(),
             max_memory: Arc::new(AtomicUsize::new(usize::MAX)),
@@ -60,14 +63,14 @@ impl Invocation {
     }
 
     /// Starts to handle signals and limits. The first signal interrupts the command, and the
-    /// watchdog ends one that does not stop by itself. A *follower* works for another process.
-    pub(crate) fn start_watchdog(&self, is_follower: bool) {
+    /// watchdog ends one that does not stop by itself.
+    pub(crate) fn start_watchdog(&self) {
         let ending = Arc::default();
         signals::listen(&self.interrupted, &ending);
         let watchdog = Watchdog {
             session: self.session.clone(),
             terminal: self.terminal.clone(),
-            is_follower,
+            is_follower: self.is_follower,
             max_memory: self.max_memory.clone(),
             used_memory: self.meter.used,
             interrupted: self.interrupted.clone(),

@@ -45,7 +45,7 @@ pub struct Session {
     /// How to give the answer.
     pub request: Request,
     host: Arc<dyn Host>,
-    started: Instant,
+    pub(crate) started: Instant,
     shared: Arc<SharedState>,
 }
 
@@ -179,10 +179,6 @@ impl Session {
         let unknown_peak = || 0;
         let peak = self.request.peak_memory.unwrap_or(unknown_peak);
         questions::memory::statistics(search, self.started, peak)
-    }
-
-    pub(crate) fn started(&self) -> Instant {
-        self.started
     }
 
     pub(crate) fn state(&self) -> MutexGuard<'_, State> {

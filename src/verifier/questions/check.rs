@@ -33,8 +33,6 @@ pub enum CheckCommand {
     Explore,
     /// `watershed prove`
     Prove,
-    /// `watershed test`
-    Test,
 }
 
 impl CheckCommand {
@@ -44,7 +42,6 @@ impl CheckCommand {
             Self::Check => "check",
             Self::Explore => "explore",
             Self::Prove => "prove",
-            Self::Test => "test",
         }
     }
 }

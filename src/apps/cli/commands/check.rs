@@ -98,7 +98,7 @@ impl QuestionOptions {
             topology: self.cluster.topology()?,
             ..Check::default()
         };
-        if self.cluster.is_follower() {
+        if invocation.is_follower {
             // Process 0 prints the warnings and the answer.
             let request = &mut invocation.session.request;
             request.verbosity = Verbosity::Quiet;

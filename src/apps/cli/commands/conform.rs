@@ -1,13 +1,14 @@
 //! The arguments of `watershed conform`.
 
 use crate::invocation::Invocation;
-use crate::invocation::format::FormatOptions;
+use crate::invocation::format;
 use crate::invocation::limits::RunLimitOptions;
-use crate::invocation::options::{FaultArguments, SourceOptions};
+use crate::invocation::options::{FaultArguments, ProgramOptions, ReadingOptions};
 use std::ffi::OsString;
 use watershed::Error;
 use watershed::Exit;
 use watershed::commands::conform::{Conform, LogGuarantees};
+use watershed::session::Format;
 use watershed::settings::SourceInput;
 
 /// The arguments of `watershed conform`.
@@ -23,15 +24,19 @@ use watershed::settings::SourceInput;
     watershed conform --complete --logged timers,sends program.ded log.ndjson\n  \
     watershed conform --complete --duplications 100 program.ded log.ndjson")]
 pub struct ConformArguments {
+    /// Files that make up one program; `-` reads standard input
+    #[arg(required = true, value_name = "FILE")]
+    files: Vec<OsString>,
     #[command(flatten)]
-    source: SourceOptions,
+    reading: ReadingOptions,
     /// The log, with one JSON object per line; `-` reads standard input
     #[arg(required = true, value_name = "LOG")]
     log: OsString,
     #[command(flatten)]
     faults: FaultArguments,
-    #[command(flatten)]
-    format: FormatOptions,
+    /// Output format
+    #[arg(long, default_value = "text", value_parser = format::parser([]))]
+    format: Format,
     #[command(flatten)]
     limits: RunLimitOptions,
     /// The log has every message that arrived, apart from timers. This makes the search much faster
@@ -72,7 +77,9 @@ pub(super) fn run(
     };
     let log = SourceInput::from_argument(&arguments.log);
 
-    let mut settings = invocation.settings(&arguments.source.options(), arguments.limits.limits());
+    let ConformArguments { files, reading, .. } = arguments;
+    let program = ProgramOptions { files: files.clone(), compare: None, reading: reading.clone() };
+    let mut settings = invocation.settings(&program, arguments.limits.limits());
     settings.options.faults = arguments.faults.limits_or(0);
     invocation.ask(Conform { log, guarantees, unordered: arguments.unordered }, settings)
 }

@@ -1,7 +1,7 @@
 //! The arguments of `watershed flow`.
 
 use crate::invocation::Invocation;
-use crate::invocation::format::GraphOptions;
+use crate::invocation::format;
 use crate::invocation::limits::LimitOptions;
 use crate::invocation::options::ProgramOptions;
 use std::ffi::OsString;
@@ -9,6 +9,7 @@ use std::path::PathBuf;
 use watershed::Error;
 use watershed::Exit;
 use watershed::commands::flow::Flow;
+use watershed::session::Format;
 
 /// The arguments of `watershed flow`.
 #[derive(Debug, clap::Args)]
@@ -20,8 +21,9 @@ pub struct FlowArguments {
     /// description. Can be repeated
     #[arg(long, value_name = "DIR")]
     include: Vec<PathBuf>,
-    #[command(flatten)]
-    format: GraphOptions,
+    /// Output format
+    #[arg(long, default_value = "text", value_parser = format::parser([Format::Graph]))]
+    format: Format,
     #[command(flatten)]
     limits: LimitOptions,
 }

@@ -10,7 +10,7 @@ use std::time::Duration;
 use watershed::Error;
 use watershed::Exit;
 use watershed::codes;
-use watershed::commands::reproduce::{Reproduce, Tool};
+use watershed::commands::reproduce::Reproduce;
 use watershed::session::Format;
 use watershed::settings::{QuestionLimits, Settings};
 use watershed::syntax::diagnostic::Diagnostic;
@@ -71,8 +71,19 @@ pub(super) fn run(
     let ReproduceArguments {
         names, artifacts, programs, own, list, write, timeout, threads, ..
     } = arguments.clone();
-    let tool = Tool { file, embedded: EMBEDDED };
     let mut settings = Settings::new(Vec::new(), Default::default());
     settings.limits = invocation.limit(QuestionLimits { timeout, threads, ..settings.limits });
-    invocation.ask(Reproduce { tool, names, artifacts, programs, own, list, write }, settings)
+    invocation.ask(
+        Reproduce {
+            executable: Some(file),
+            embedded: EMBEDDED,
+            names,
+            artifacts,
+            programs,
+            own,
+            list,
+            write,
+        },
+        settings,
+    )
 }

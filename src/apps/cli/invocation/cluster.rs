@@ -50,9 +50,4 @@ impl ClusterOptions {
         );
         topology.map(Some)
     }
-
-    /// Returns whether another process prints the answer.
-    pub(crate) fn is_follower(&self) -> bool {
-        self.rank.is_some_and(|rank| rank > 0)
-    }
 }

@@ -26,22 +26,6 @@ pub(crate) fn parser(
     })
 }
 
-/// The option `--format` of a command whose answer has no picture.
-#[derive(Debug, Clone, Args)]
-pub(crate) struct FormatOptions {
-    /// Output format
-    #[arg(long, default_value = "text", value_parser = parser([]))]
-    pub format: Format,
-}
-
-/// The option `--format` of a command whose answer is about a graph.
-#[derive(Debug, Clone, Args)]
-pub(crate) struct GraphOptions {
-    /// Output format
-    #[arg(long, default_value = "text", value_parser = parser([Format::Graph]))]
-    pub format: Format,
-}
-
 /// The output options of a command whose answer has runs.
 #[derive(Debug, Clone, Args)]
 #[command(next_help_heading = "Output")]

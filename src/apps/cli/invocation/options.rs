@@ -24,24 +24,6 @@ pub(crate) struct ProgramOptions {
     pub reading: ReadingOptions,
 }
 
-/// [`ProgramOptions`] without `--compare`, for commands that do not compare outcomes.
-#[derive(Debug, Clone, Args)]
-pub(crate) struct SourceOptions {
-    /// Files that make up one program; `-` reads standard input
-    #[arg(required = true, value_name = "FILE")]
-    pub files: Vec<OsString>,
-    #[command(flatten)]
-    /// Options that change how the program is read.
-    pub reading: ReadingOptions,
-}
-
-impl SourceOptions {
-    /// Returns the options in the form that other commands have.
-    pub(crate) fn options(&self) -> ProgramOptions {
-        ProgramOptions { files: self.files.clone(), compare: None, reading: self.reading.clone() }
-    }
-}
-
 /// Options that change how a program is read.
 #[derive(Debug, Clone, Default, Args)]
 pub(crate) struct ReadingOptions {

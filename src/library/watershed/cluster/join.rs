@@ -85,7 +85,7 @@ fn not_connected(message: String, help: &str) -> Error {
 /// Works for process 0 until it is finished, and returns its exit code.
 fn work_for_leader(workers: Workers, budget: &Budget, session: &Session) -> Result<Exit, Error> {
     // Process 0 may have started only just now, and this process must not time out before it does.
-    let waited = session.started().elapsed();
+    let waited = session.started.elapsed();
     session.set_deadline(budget.deadline.and_then(|deadline| deadline.checked_add(waited)));
 
     match workers.cluster.work(budget) {

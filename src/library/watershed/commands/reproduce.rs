@@ -32,12 +32,14 @@ use syntax::load::{SourceInput, read_text};
 /// Compares published results with those of a `watershed` command. This needs no program.
 #[derive(Debug, Clone, Default)]
 pub struct Reproduce {
-    /// The command that runs the rows.
-    pub tool: Tool,
+    /// The command that runs the rows. The default is `watershed`.
+    pub executable: Option<PathBuf>,
+    /// The artifacts and the programs that they run, each with its path in the source code.
+    pub embedded: &'static [(&'static str, &'static [u8])],
     /// The names of the artifacts. If there are none, all are reproduced.
     pub names: Vec<String>,
     /// The directory with a folder for each artifact. The default is `./paper-artifacts`, or else
-    /// those that the tool embeds.
+    /// the embedded ones.
     pub artifacts: Option<PathBuf>,
     /// A clone of the authors' repository, whose own programs are to run.
     pub programs: Option<PathBuf>,
@@ -47,21 +49,6 @@ pub struct Reproduce {
     pub list: bool,
     /// Whether to update `results.md` and the figures of each artifact.
     pub write: bool,
-}
-
-/// The executable that runs the commands of rows.
-#[derive(Debug, Clone)]
-pub struct Tool {
-    /// Its path. The default is `watershed`.
-    pub file: PathBuf,
-    /// The artifacts and the programs that they run, each with its path in the source code.
-    pub embedded: &'static [(&'static str, &'static [u8])],
-}
-
-impl Default for Tool {
-    fn default() -> Self {
-        Tool { file: "watershed".into(), embedded: &[] }
-    }
 }
 
 /// The commands that a row may run: those that print a JSON object, except `reproduce`.
@@ -104,7 +91,7 @@ impl Command for Reproduce {
         // The limits are for each row.
         session.set_deadline(None);
         let needs_real_directory = self.artifacts.is_some() || self.write;
-        let embedded = self.tool.embedded;
+        let embedded = self.embedded;
         let uses_embedded =
             !needs_real_directory && !Path::new(DIRECTORY).exists() && !embedded.is_empty();
         let unpacked =
@@ -127,7 +114,7 @@ impl Command for Reproduce {
         }
 
         let executable = Executable {
-            file: &self.tool.file,
+            file: self.executable.as_deref().unwrap_or(Path::new("watershed")),
             threaded_commands: THREADED_COMMANDS,
             timeout: settings.limits.timeout.unwrap_or(DEFAULT_TIMEOUT),
             parallelism: settings.limits.threads.map_or(DEFAULT_THREADS, NonZeroUsize::get),

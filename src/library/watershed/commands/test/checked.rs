@@ -12,8 +12,6 @@ use dedalus::source::SourceMap;
 use explorer::reduction::Reductions;
 use model::Model;
 use questions::check::vacuous::failed_properties;
-use questions::check::warnings::warnings;
-use questions::check::{CheckCase, CheckCommand, vacuous};
 use questions::decide::DecidedInstance;
 use questions::error::no_nodes;
 use questions::load::LoadedProgram;
@@ -111,14 +109,7 @@ impl<'b> CheckedProgram<'b> {
             }
         };
 
-        // We only want the warnings, so the case needs no file names.
-        let case = decided.case(CheckCommand::Test, &[]);
-        let is_verbose = false;
-        let vacuity =
-            vacuous::examine(&case, self.settings.limits.reductions, is_verbose, self.budget);
-        let case = CheckCase { vacuity: Some(&vacuity), ..case };
-        let already_reported = &[];
-        self.diagnostics.extend(warnings(&case, already_reported));
+        self.diagnostics.extend(decided.warnings(&self.settings, self.budget));
 
         if subject.open.is_some() {
             self.instantiated = Some(decided.model.into_owned().program);
