@@ -4,7 +4,6 @@
 //! `post`. *EOT* is the last round, and messages can be lost only before round *EFF*.
 
 pub use ldfi::json::FaultsObject;
-pub use ldfi::{CrashMode, VerdictRule};
 
 use super::{Answered, Command};
 use crate::codes;
@@ -20,8 +19,8 @@ use ldfi::keywords::RoundsRun;
 use ldfi::view::{FactExplanation, FaultsCase};
 use ldfi::why::why;
 use ldfi::{
-    FaultSet, FaultsAnswer, FaultsQuestion, LdfiVerdict, MAX_LINEAGE_RUNS, Specification, Sweep,
-    investigate, sweep, view,
+    CrashMode, FaultSet, FaultsAnswer, FaultsQuestion, LdfiVerdict, MAX_LINEAGE_RUNS,
+    Specification, Sweep, VerdictRule, investigate, sweep, view,
 };
 use model::Model;
 use questions::error::no_nodes;
@@ -42,36 +41,22 @@ const DEFAULT_EFF: u64 = 2;
 const DEFAULT_SWEEP_EOT: u64 = 10;
 
 /// Injects faults into synchronous rounds. The settings say how many nodes can crash.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, Default)]
 pub struct Rounds {
     /// The number of rounds. The default is 3, or 10 for a sweep.
     pub eot: Option<usize>,
     /// The round from which no message is lost. The default is 2, or the last one for a sweep.
     pub eff: Option<usize>,
-    /// What a crashed node stops doing.
-    pub crash_mode: CrashMode,
-    /// When a run is a counterexample.
-    pub rule: VerdictRule,
+    /// Whether a crashed node takes no further step, instead of only losing what it sends.
+    pub crash_stops: bool,
+    /// Whether a counterexample must lose a `post` tuple that the run without faults has.
+    pub compares_with_baseline: bool,
     /// Whether to increase the rounds and the faults until there is a counterexample.
     pub sweep: bool,
     /// Whether to find all minimal counterexamples.
     pub all: bool,
     /// The fact whose presence or absence in the outcome to explain.
     pub why: Option<String>,
-}
-
-impl Default for Rounds {
-    fn default() -> Self {
-        Rounds {
-            eot: None,
-            eff: None,
-            crash_mode: CrashMode::LosesSends,
-            rule: VerdictRule::Invariant,
-            sweep: false,
-            all: false,
-            why: None,
-        }
-    }
 }
 
 impl Command for Rounds {
@@ -101,7 +86,11 @@ impl Command for Rounds {
         let max_counterexamples = if self.all { limits.search_options().max_models } else { 1 };
         let question = FaultsQuestion {
             specification,
-            rule: self.rule,
+            rule: if self.compares_with_baseline {
+                VerdictRule::Baseline
+            } else {
+                VerdictRule::Invariant
+            },
             max_counterexamples,
             max_lineage_runs: MAX_LINEAGE_RUNS,
         };
@@ -278,7 +267,8 @@ fn specification(options: &Rounds, crashes: usize, errors: &mut Vec<Diagnostic>)
         errors.push(Diagnostic::new(codes::FAULT_PARAMETERS, message).help(help));
     }
 
-    Specification { eot, eff, crashes, crash_mode: options.crash_mode }
+    let crash_mode = if options.crash_stops { CrashMode::Stops } else { CrashMode::LosesSends };
+    Specification { eot, eff, crashes, crash_mode }
 }
 
 /// The result of a search or a sweep.

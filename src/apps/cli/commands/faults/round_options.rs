@@ -2,7 +2,7 @@
 
 use crate::invocation::quantity;
 use clap::ValueEnum;
-use watershed::commands::rounds::{CrashMode, Rounds, VerdictRule};
+use watershed::commands::rounds::Rounds;
 
 /// The options that only rounds have.
 #[derive(Debug, Default, PartialEq, Eq, clap::Args)]
@@ -57,14 +57,8 @@ pub(super) enum VerdictOption {
 impl RoundOptions {
     pub(super) fn command(&self) -> Rounds {
         let RoundOptions { eot, eff, crash, verdict, sweep, all, ref why } = *self;
-        let crash_mode = match crash {
-            None | Some(CrashEffect::Sends) => CrashMode::LosesSends,
-            Some(CrashEffect::Stop) => CrashMode::Stops,
-        };
-        let rule = match verdict {
-            None | Some(VerdictOption::Invariant) => VerdictRule::Invariant,
-            Some(VerdictOption::Baseline) => VerdictRule::Baseline,
-        };
-        Rounds { eot, eff, crash_mode, rule, sweep, all, why: why.clone() }
+        let crash_stops = crash == Some(CrashEffect::Stop);
+        let compares_with_baseline = verdict == Some(VerdictOption::Baseline);
+        Rounds { eot, eff, crash_stops, compares_with_baseline, sweep, all, why: why.clone() }
     }
 }

@@ -3,7 +3,7 @@
 //! threads and other processes work ahead on the next sizes ([`verify::parallel`]).
 
 use super::show::show;
-use super::units::{Size, SizeAnswer, SizeResult, SizeWork, with_constants};
+use super::units::{Size, SizeResult, SizeWork, with_constants};
 use super::{Check, CheckRequest};
 use crate::codes;
 use crate::commands::Answered;
@@ -15,7 +15,6 @@ use questions::decide::DecidedInstance;
 use questions::json::SpanObject;
 use questions::load::LoadedProgram;
 use questions::{Error, Settings};
-use std::borrow::Cow;
 use syntax::load::pin_sources;
 use verify::parallel::{UnitUpdate, WorkQueue, with_queue};
 use verify::{Scope, restriction, valuations};
@@ -119,10 +118,9 @@ impl SweepCommand<'_> {
         session.accept(subject)
     }
 
-    fn show_answer(&self, last: SizeAnswer, subject: &LoadedProgram) -> Answered<Check> {
-        let SizeAnswer { model, answer, valuations } = last;
+    fn show_answer(&self, last: DecidedInstance<'_>, subject: &LoadedProgram) -> Answered<Check> {
         let open = subject.open.as_deref();
-        let mut decided = DecidedInstance { model: Cow::Owned(model), answer, valuations, open };
+        let mut decided = DecidedInstance { open, ..last };
 
         if decided.case(self.request.command, &[]).is_verified() {
             // Even if this size has a proof for every network, the others may not.

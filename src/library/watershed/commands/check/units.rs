@@ -9,6 +9,7 @@ use questions::decide::{DecidedInstance, Host};
 use questions::{Error, Settings};
 use search::explore::SearchProgress;
 use semantics::budget::Budget;
+use std::borrow::Cow;
 use syntax::load::SourceInput;
 use verify::family::CaseWatcher;
 use verify::jobs::{BatchRequest, PartRequest};
@@ -18,7 +19,7 @@ use verify::problem::Goals;
 use verify::read::open::OpenProgram;
 use verify::read::{AnalyzedProgram, ReadResult};
 use verify::scheduler::{SchedulerContext, Storage, decide_in};
-use verify::valuations::{CaseUnit, SearchedCases};
+use verify::valuations::CaseUnit;
 use verify::{Plan, Problem, ProblemAnswer};
 
 /// One value for each constant that has a range.
@@ -41,15 +42,8 @@ impl Size {
 pub(super) enum SizeResult {
     /// All goals hold, with these warnings, and another size follows.
     Verified(Vec<Diagnostic>),
-    /// The size is the last one, or it is not verified.
-    Final(Box<SizeAnswer>),
-}
-
-/// A [`DecidedInstance`] that borrows nothing.
-pub(super) struct SizeAnswer {
-    pub model: AnalyzedProgram,
-    pub answer: ProblemAnswer,
-    pub valuations: Option<SearchedCases>,
+    /// The size is the last one, or it is not verified. This lacks the unknown inputs.
+    Final(Box<DecidedInstance<'static>>),
 }
 
 /// Checks single sizes. Each attempt reads the program anew, so it shares nothing with others.
@@ -79,8 +73,8 @@ impl Work for SizeWork {
         }
 
         let DecidedInstance { model, answer, valuations, .. } = decided;
-        let answer = SizeAnswer { model: model.into_owned(), answer, valuations };
-        Ok(SizeResult::Final(Box::new(answer)))
+        let model = Cow::Owned(model.into_owned());
+        Ok(SizeResult::Final(Box::new(DecidedInstance { model, answer, valuations, open: None })))
     }
 
     fn request(&self, size: &Size) -> Option<UnitRequest> {
