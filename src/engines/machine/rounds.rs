@@ -57,6 +57,8 @@ pub enum RoundDelivery {
     /// The node takes a step for each message. If it could receive any batch, an idle step comes
     /// first.
     OneByOne,
+    /// The same, but in the reverse order of sending, as far as channels allow.
+    NewestFirst,
 }
 
 /// The loop at the end of the log of a run.
@@ -300,7 +302,7 @@ impl<'r, 'p> RoundRobin<'r, 'p> {
         let program = self.run.system.program;
         let start = self.run.clock;
         let mut turn = Turn { node, start, unfinished: None, obligations: None, is_done: false };
-        let begins_idle = self.delivery == RoundDelivery::OneByOne
+        let begins_idle = self.delivery != RoundDelivery::Batched
             && program.order == DeliveryOrder::Any
             && !program.is_serial(node);
         if !begins_idle && !self.run.is_recovering(node) {
@@ -344,14 +346,19 @@ impl<'r, 'p> RoundRobin<'r, 'p> {
         Ok(offers)
     }
 
-    /// Returns the index of the oldest envelope that belongs to a turn, and can be delivered now.
+    /// Returns the index of the next envelope that belongs to a turn, and can be delivered now.
     fn find_due(&self, turn: &Turn) -> Option<usize> {
         let mut envelopes = self.run.envelopes().iter();
         if let Some((message, _)) = turn.unfinished {
             return envelopes.position(|it| it.to == turn.node && it.message == message);
         }
         let belongs = belongs_to(turn, self.is_timely);
-        envelopes.position(|it| belongs(it) && !it.is_blocked())
+        let is_due = |envelope: &Envelope| belongs(envelope) && !envelope.is_blocked();
+        if self.delivery == RoundDelivery::NewestFirst {
+            envelopes.rposition(is_due)
+        } else {
+            envelopes.position(is_due)
+        }
     }
 
     /// Fills the inbox with as many messages of a turn as its next step may receive.

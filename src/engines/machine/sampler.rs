@@ -26,7 +26,7 @@ use crate::bias::{self, Bias, Focus};
 use crate::log::Event;
 use crate::random::SplitMix64;
 use crate::rounds::{FairLoop, NO_FAIR_LOOP, RoundDelivery};
-use crate::steps::{MAX_STEPS, Machine, RUN_TOO_LARGE};
+use crate::steps::{Machine, RUN_TOO_LARGE, max_steps};
 use crate::walk;
 use archive::Archive;
 use dedalus::program::{DeliveryOrder, Fact, Feature, Program};
@@ -49,6 +49,9 @@ pub fn supports(feature: Feature) -> bool {
 
 /// The maximum number of steps for each node in the first run, if it needs no fair loop.
 const FIRST_RUN_STEPS_PER_NODE: u32 = 1 << 5;
+
+/// The maximum number of steps for each node in a random walk.
+const MAX_WALK_STEPS_PER_NODE: u32 = 1 << 7;
 
 /// The maximum number of facts in a step. Larger steps take the most work and show the least.
 const MAX_FACTS: usize = 1 << 16;
@@ -114,6 +117,9 @@ pub struct Sampler<'p> {
     run_count: usize,
     /// The number of steps of the latest run, without its rounds.
     last_walk_length: u32,
+    /// Whether some run has had more steps in its rounds than a walk can have. Rounds then decide
+    /// the order of most messages.
+    has_long_rounds: bool,
     /// The work before the tables were last emptied.
     earlier_work: usize,
     /// The part of all work that went into runs for [`Purpose::Liveness`].
@@ -138,6 +144,7 @@ impl<'p> Sampler<'p> {
             is_first_run: true,
             run_count: 0,
             last_walk_length: 0,
+            has_long_rounds: false,
             earlier_work: 0,
             liveness_work: 0,
         }
@@ -294,11 +301,13 @@ impl<'p> Sampler<'p> {
             if !self.is_first_run {
                 return Ok(None);
             }
-            let max_steps = FIRST_RUN_STEPS_PER_NODE * self.run.node_count();
-            self.run.max_clock = self.run.max_clock.min(max_steps);
+            let first_run_steps = FIRST_RUN_STEPS_PER_NODE * self.run.node_count();
+            self.run.max_clock = self.run.max_clock.min(first_run_steps);
         }
 
         let fair_loop = self.run.close_loop(delivery)?;
+        let steps_in_rounds = self.run.clock - self.last_walk_length;
+        self.has_long_rounds |= steps_in_rounds > MAX_WALK_STEPS_PER_NODE * self.run.node_count();
         if self.collects_outcomes {
             self.outcomes.record(&mut self.run, &fair_loop)?;
         }
@@ -313,9 +322,9 @@ impl<'p> Sampler<'p> {
 
         // If rounds finish the run anyway, even a very short walk is useful.
         let steps_per_node = if purpose == Purpose::Liveness && focus.is_none() {
-            random.pick(&[1, 2, 4, 8, 16, 32, 64, 128])
+            random.pick(&[1, 2, 4, 8, 16, 32, 64, MAX_WALK_STEPS_PER_NODE])
         } else {
-            random.pick(&[8, 16, 32, 32, 64, 128])
+            random.pick(&[8, 16, 32, 32, 64, MAX_WALK_STEPS_PER_NODE])
         };
         bias.max_steps = self.run.node_count() * steps_per_node;
 
@@ -345,7 +354,9 @@ impl<'p> Sampler<'p> {
     fn draw_round_delivery(&mut self) -> RoundDelivery {
         let prefers_single_messages = self.random.one_in(2);
         let is_unordered = self.run.system.program.order == DeliveryOrder::Any;
-        if prefers_single_messages && is_unordered && !self.is_first_run {
+        if self.has_long_rounds && is_unordered && self.run_count % 2 == 1 {
+            RoundDelivery::NewestFirst
+        } else if prefers_single_messages && is_unordered && !self.is_first_run {
             RoundDelivery::OneByOne
         } else {
             RoundDelivery::Batched
@@ -360,7 +371,7 @@ impl<'p> Sampler<'p> {
         let starts_fresh = bias.focus.is_some() || (is_long && self.random.one_in(2));
         let prefix = if starts_fresh { &[] } else { self.archive.pick(&mut self.random) };
         self.run.replay(prefix)?;
-        self.run.max_clock = steps_left.min(MAX_STEPS as usize) as u32;
+        self.run.max_clock = steps_left.min(max_steps(self.run.system.program) as usize) as u32;
 
         if !is_long && !prefix.is_empty() {
             bias.restrict_to_episode(&mut self.random, self.run.node_count());

@@ -31,12 +31,20 @@ use stepper::system::cache::DirectMappedCache;
 use stepper::system::local::{LocalId, LocalTransition, NOTHING_SENT, StepKey};
 use stepper::system::network::{AddressedFact, EMPTY_BUFFER, EMPTY_INBOX};
 
-/// The maximum number of steps of a sampled run.
-pub(crate) const MAX_STEPS: u32 = 1 << 12;
+/// The maximum number of steps of a sampled run, unless the instance is large.
+const MAX_STEPS: usize = 1 << 12;
 
-/// The maximum number of envelopes, that is, of entries for messages in flight and timers, in a
-/// sampled run.
-const MAX_ENVELOPES: usize = 1 << 11;
+/// A sampled run may have this many steps for each given fact.
+const STEPS_PER_FACT: usize = 8;
+
+/// A sampled run may have one envelope, that is, one entry for a message in flight or a timer, for
+/// this many of the steps that it may have.
+const STEPS_PER_ENVELOPE: usize = 2;
+
+/// Returns the maximum number of steps of a sampled run.
+pub(crate) fn max_steps(program: &Program) -> u32 {
+    u32::try_from(MAX_STEPS.max(STEPS_PER_FACT * program.facts.len())).unwrap_or(u32::MAX)
+}
 
 /// Ends a run that has too many steps or envelopes.
 pub(crate) const RUN_TOO_LARGE: TransitionError = TransitionError::Bound(Bound::Transitions);
@@ -149,8 +157,8 @@ impl<'p> Machine<'p> {
             inbox: Vec::new(),
             log: Vec::new(),
             clock: 0,
-            max_clock: MAX_STEPS,
-            max_envelopes: MAX_ENVELOPES,
+            max_clock: max_steps(program),
+            max_envelopes: max_steps(program) as usize / STEPS_PER_ENVELOPE,
             violated: vec![false; program.properties.len()],
 
             violating_steps: FxHashMap::default(),
@@ -181,7 +189,7 @@ impl<'p> Machine<'p> {
         self.inbox.clear();
         self.log.clear();
         self.clock = 0;
-        self.max_clock = MAX_STEPS;
+        self.max_clock = max_steps(self.system.program);
         self.violated.fill(false);
 
         self.total_steps += 1;

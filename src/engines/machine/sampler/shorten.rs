@@ -61,8 +61,8 @@ impl<'p> Machine<'p> {
         };
 
         let stem_len = attempt(RoundDelivery::Batched);
-        if stem_len.is_none() && original_delivery == RoundDelivery::OneByOne {
-            return attempt(RoundDelivery::OneByOne);
+        if stem_len.is_none() && original_delivery != RoundDelivery::Batched {
+            return attempt(original_delivery);
         }
         stem_len
     }
