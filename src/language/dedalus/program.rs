@@ -221,6 +221,12 @@ impl Program {
         self.facts.iter().filter(move |given| given.fact.relation == id)
     }
 
+    /// Estimates how many times as much a step costs as in an instance with few given facts.
+    pub fn step_cost(&self) -> usize {
+        const FEW_FACTS: usize = 64;
+        1 + self.facts.len() / FEW_FACTS
+    }
+
     /// Iterates over those [`Self::rules`] that have this kind.
     pub fn rules_of_kind(&self, kind: RuleKind) -> impl Iterator<Item = &Rule> + Clone {
         self.rules.iter().filter(move |rule| rule.kind == kind)

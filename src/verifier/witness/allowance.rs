@@ -1,5 +1,6 @@
 //! Limits the work of making a witness easier to read, for which the verdict has to wait.
 
+use dedalus::program::Program;
 use semantics::budget::Budget;
 use std::cell::Cell;
 
@@ -12,6 +13,11 @@ pub(crate) struct Allowance<'a> {
 impl<'a> Allowance<'a> {
     pub(crate) fn new(steps: usize, budget: &'a Budget) -> Self {
         Allowance { budget, steps_left: Cell::new(steps) }
+    }
+
+    /// Allows as much work as this many steps of a small instance.
+    pub(crate) fn for_instance(program: &Program, steps: usize, budget: &'a Budget) -> Self {
+        Allowance::new(steps / program.step_cost(), budget)
     }
 
     /// Counts some steps, and returns whether work may go on.

@@ -2,8 +2,8 @@
 //! Failure-Inducing Input", IEEE Transactions on Software Engineering, 2002).
 //!
 //! The shrinker removes chunks of steps, halving their length down to single steps, and then
-//! removes single deliveries. It keeps a removal if a replay with the reference evaluator still
-//! shows the claim, so the result is always checked.
+//! removes single deliveries. It keeps a removal if a replay still shows the claim. If that uses a
+//! fast evaluator, the caller has to confirm the result with the reference evaluator.
 //!
 //! Suppose that node `a` sends `m` and `n` in each step, and that node `b` violates an invariant
 //! when it receives `m`. Removing steps turns `b ; a ; a ; b{m, n}` into `a ; b{m, n}`, and
@@ -15,7 +15,7 @@ use dedalus::schedule::{Delivered, Schedule, ScheduledStep};
 use machine::shrink::remove_chunks;
 use semantics::budget::Budget;
 use semantics::replay::{check_claim_in, check_lasso_in};
-use semantics::simulate::Simulation;
+use semantics::simulate::{Simulation, Simulator};
 use semantics::violation::check_violation_in;
 use std::collections::BTreeSet;
 
@@ -67,6 +67,7 @@ const MAX_STEPS: usize = 200_000;
 /// something. After a fixed amount of work, the shortest schedule found so far is returned; it may
 /// not be minimal.
 pub fn shrink_schedule(
+    simulator: &Simulator,
     program: &Program,
     schedule: &Schedule,
     claim: &ScheduleClaim,
@@ -77,8 +78,8 @@ pub fn shrink_schedule(
         ScheduleClaim::Lasso { .. } | ScheduleClaim::Model { .. } => Some(schedule.inputs(program)),
         ScheduleClaim::Violation(_) => None,
     };
-    let mut simulation = Simulation::memoizing(program, budget);
-    let allowance = &Allowance::new(MAX_STEPS, budget);
+    let mut simulation = simulator.start(program, budget);
+    let allowance = &Allowance::for_instance(program, MAX_STEPS, budget);
     let mut shows_claim = |candidate: &Schedule| {
         let lengths = candidate.steps().map(|step| 1 + step.waiting_loops.iter().flatten().count());
         allowance.spend(lengths.sum())

@@ -22,6 +22,7 @@ use search::explore::SearchProgress;
 use semantics::budget::{Bound, Budget};
 use semantics::replay::{LassoRun, check_lasso};
 use std::collections::BTreeSet;
+use stepper::eval::fast_simulator;
 use verify::RuntimeFailure;
 use verify::answer::settle_history;
 use verify::knowledge::RunEnding;
@@ -310,7 +311,8 @@ impl<'a> BehaviorLists<'a> {
         let model = ending.model.clone();
         let claim =
             ScheduleClaim::Model { relations: program.outputs.clone(), facts: model.clone() };
-        let short = shrink_schedule(program, &found, &claim, &self.budget.with_half_the_time());
+        let budget = &self.budget.with_half_the_time();
+        let short = shrink_schedule(&fast_simulator(), program, &found, &claim, budget);
 
         // The user replays the run on a program that still has its history.
         let original = &self.sides[side].program;

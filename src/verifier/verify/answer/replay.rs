@@ -53,6 +53,7 @@ pub(crate) fn replay_violation(
 ) -> Result<ReplayedViolation, StopReason> {
     let property = program.properties[index].as_searched();
     let schedule = shrink_schedule(
+        &fast_simulator(),
         program,
         schedule,
         &ScheduleClaim::Violation(property),
@@ -132,8 +133,13 @@ impl DivergenceReplayer<'_> {
             ScheduleClaim::Model { facts, relations }
         };
 
-        let shortened =
-            shrink_schedule(program, schedule, &preserved, &budget.with_half_the_time());
+        let shortened = shrink_schedule(
+            &fast_simulator(),
+            program,
+            schedule,
+            &preserved,
+            &budget.with_half_the_time(),
+        );
         let run = self.replay(&shortened, side)?;
         Ok((shortened, run))
     }

@@ -8,7 +8,7 @@ use machine::{SchedulingPolicy, run};
 use rand::rngs::ChaCha8Rng;
 use rand::{RngExt, SeedableRng};
 use semantics::replay::replay;
-use semantics::simulate::StepRecord;
+use semantics::simulate::{Simulator, StepRecord};
 use semantics::{LassoError, check_lasso};
 use std::collections::{BTreeMap, VecDeque};
 use support::load::program;
@@ -123,7 +123,7 @@ fn shrinking_keeps_the_claim_and_leaves_nothing_to_drop() {
         };
         let fact = LocatedFact { node: fact.0, fact: fact.1.clone() };
         let claim = ScheduleClaim::Lasso { holds: lasso.holds(&fact), fact };
-        let short = shrink_schedule(&p, &found.schedule, &claim, &budget());
+        let short = shrink_schedule(&Simulator::default(), &p, &found.schedule, &claim, &budget());
         assert!(claim.is_shown_by(&mut semantics::Simulation::new(&p, &budget()), &short));
         shorter += u64::from(short.steps().count() < found.schedule.steps().count());
         for i in 0..short.steps().count() {

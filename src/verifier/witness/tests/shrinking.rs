@@ -1,6 +1,7 @@
 //! Shortens runs without losing what they show.
 
 use crate::{MARRIAGE, ORDER, budget, fact, schedule};
+use semantics::simulate::Simulator;
 use support::load::program;
 use witness::shrink::{ScheduleClaim, shrink_schedule};
 
@@ -10,11 +11,12 @@ fn unnecessary_steps_are_removed() {
     let claim = |holds| ScheduleClaim::Lasso { fact: fact(&p, "runaway(#n1)"), holds };
     let long =
         "n1 ; n1 ; n1{i_do(bride)} ; n1 ; n1 ; n1{i_do(groom)} ; n1 loop: n1 ; n1 ; n1 ; n1 ; n1";
-    let short = shrink_schedule(&p, &schedule(&p, long), &claim(true), &budget());
+    let short =
+        shrink_schedule(&Simulator::default(), &p, &schedule(&p, long), &claim(true), &budget());
     assert_eq!(short.show(&p), "n1 ; n1{i_do(#n1, bride)} ; n1{i_do(#n1, groom)} loop: n1");
     // A schedule that does not show the claim stays unchanged.
     let other = schedule(&p, long);
-    assert_eq!(shrink_schedule(&p, &other, &claim(false), &budget()), other);
+    assert_eq!(shrink_schedule(&Simulator::default(), &p, &other, &claim(false), &budget()), other);
 }
 
 #[test]
@@ -26,7 +28,7 @@ fn unnecessary_copies_are_removed() {
         !claim.is_shown_by(&mut semantics::Simulation::new(&p, &budget()), &schedule(&p, &long))
     );
     let long = long.replace("{f(#s), f(#s)}", "{f(#s)}");
-    let short = shrink_schedule(&p, &schedule(&p, &long), &claim, &budget());
+    let short = shrink_schedule(&Simulator::default(), &p, &schedule(&p, &long), &claim, &budget());
     assert_eq!(short.show(&p), "s loop: s{f(#s)}");
 }
 
@@ -35,6 +37,6 @@ fn violations_shrink_too() {
     let p = program(&ORDER.replace("output before;", "never bad; bad() :- before(b, a);"));
     let claim = ScheduleClaim::Violation(p.properties[0]);
     let long = "s ; c ; s ; c ; s{m(b)} ; s ; c ; s{m(a)}";
-    let short = shrink_schedule(&p, &schedule(&p, long), &claim, &budget());
+    let short = shrink_schedule(&Simulator::default(), &p, &schedule(&p, long), &claim, &budget());
     assert_eq!(short.show(&p), "c ; s{m(#s, b)}");
 }
