@@ -52,10 +52,7 @@ fn too_many_messages_at_one_node_are_named() {
     let output = with_input(&["check", "-", "--format", "json", "--max-transitions", "30"], &text);
     assert_eq!(output.code, Some(3), "{output:#?}");
     let advice = output.json()["bound_advice"][0].to_string();
-    assert!(
-        advice.contains("fewer than 24 messages in flight to `s` at the same time"),
-        "{advice}"
-    );
+    assert!(advice.contains("fewer than 24 messages for `s`"), "{advice}");
     let output = with_input(&["check", "-", "--max-transitions", "30"], &text);
     assert!(
         output.stdout.starts_with("inconclusive: 24 messages are in flight to `s` at once"),

@@ -107,7 +107,8 @@ pub(crate) fn growing_counters(
     counters
 }
 
-/// Suggests how to shrink what varies most: the messages in flight, or else the state of the nodes.
+/// Names what varies most: the messages in flight, or else the state of the nodes. The suggestion
+/// is about the instance, because the protocol is what the user wants to verify.
 fn fewer_variants(program: &Program, profile: &StateProfile) -> Option<String> {
     let most_local_states = profile.nodes.first().map_or(0, |&(_, count)| count);
     if let Some(&(message, combinations)) = profile.messages.first()
@@ -115,18 +116,15 @@ fn fewer_variants(program: &Program, profile: &StateProfile) -> Option<String> {
     {
         let name = program.source_name(message);
         return Some(format!(
-            "keep fewer `{name}` messages in flight at the same time, for example by awaiting a \
-             reply before the next request"
+            "use fewer inputs that lead to `{name}`, because the backlog of these messages fills \
+             the search"
         ));
     }
     let &(relation, _) = profile.relations.first()?;
     let name = program.source_name(relation);
     let is_kept = program.rules_deriving(relation).any(Rule::is_exact_persistence);
-    Some(if is_kept && !program.merges(relation) {
-        format!("drop the facts of `{name}` that are no longer needed, instead of keeping them all")
-    } else {
-        format!("allow fewer values in `{name}`")
-    })
+    let variants = if is_kept && !program.merges(relation) { "subsets" } else { "values" };
+    Some(format!("use fewer inputs that lead to `{name}`, because its {variants} fill the search"))
 }
 
 /// Returns what to try after a limit was reached, as imperative clauses with the most promising
@@ -177,9 +175,7 @@ pub fn remedy(program: &Program, bound: Bound, search: &SearchStatistics) -> Str
         Bound::Transitions => &match search.fullest_buffer {
             Some((node, messages)) => {
                 let node = program.show_node(node);
-                format!(
-                    "keep fewer than {messages} messages in flight to `{node}` at the same time"
-                )
+                format!("use an instance that has fewer than {messages} messages for `{node}`")
             }
             // The limit also counts work that the statistics leave out, so we cannot name a number.
             None => "raise `--max-transitions`, for example tenfold".to_string(),
