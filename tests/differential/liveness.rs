@@ -12,7 +12,9 @@ use semantics::mechanism::Mechanism;
 use std::collections::{BTreeMap, BTreeSet};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
-use support::generators::liveness::{BALLOTS, HEARTBEATS, TRIANGLES, from_template, program};
+use support::generators::liveness::{
+    BALLOTS, FOLLOWERS, HEARTBEATS, SEQUENCES, TRIANGLES, from_template, program,
+};
 use support::load::Source;
 use support::oracles::unreduced::{Verified, compare};
 use support::repository::{files_below, read_text, root};
@@ -39,7 +41,7 @@ fn answer(
     .ok()
 }
 
-fn reference(program: &Program) -> Option<ProblemAnswer> {
+pub(crate) fn reference(program: &Program) -> Option<ProblemAnswer> {
     answer(
         program,
         ExhaustiveOptions { reductions: Reductions::NONE, ..ExhaustiveOptions::DEFAULT },
@@ -104,6 +106,50 @@ fn random_expiring_votes_agree() {
     compare_programs(100, &|seed| from_template(BALLOTS, seed), "level 1").at_least(1, 3);
 }
 
+#[test]
+fn random_buffered_sequences_agree() {
+    compare_programs(100, &|seed| from_template(SEQUENCES, seed), "level 1").at_least(1, 3);
+}
+
+#[test]
+fn random_followers_agree() {
+    compare_programs(100, &|seed| from_template(FOLLOWERS, seed), "level 1").at_least(1, 3);
+}
+
+#[test]
+fn each_reduction_applies_to_a_third_of_its_programs() {
+    let reductions = [
+        (SEQUENCES, Mechanism::ExpiredFacts),
+        (SEQUENCES, Mechanism::PrematureMessages),
+        (FOLLOWERS, Mechanism::Listeners),
+    ];
+    for (template, mechanism) in reductions {
+        let applies = |&seed: &u64| {
+            let Some((_, program)) = from_template(template, seed) else { return false };
+            let [with, without] =
+                [Reductions::ALL, Reductions::ALL.without(mechanism)].map(|reductions| {
+                    let options = ExhaustiveOptions {
+                        reductions,
+                        is_large: true,
+                        ..ExhaustiveOptions::DEFAULT
+                    };
+                    let statistics = answer(&program, options, 30_000)?.known.statistics;
+                    Some((statistics.states, statistics.local_steps))
+                });
+            with != without
+        };
+        let found = seeds::range(60).into_par_iter().filter(applies).count();
+        println!("{mechanism:?} applies to {found} of 60");
+        seeds::share(&format!("{mechanism:?}"), found as u64, 60).at_least(1, 3);
+    }
+}
+
+/// With so few models, even a small search leaves out symmetric images, and combinations of inert
+/// nodes.
+fn with_few_models(options: ExhaustiveOptions) -> ExhaustiveOptions {
+    ExhaustiveOptions { max_models: 0, detail: OutcomeDetail::Facts, ..options }
+}
+
 /// Returns the share of the programs that were decided at this level.
 fn compare_programs(
     sample: u64,
@@ -127,9 +173,7 @@ fn compare_programs(
         crate::rendering::render_answer(&text, &program, &right);
         let mut checked = check(&program, Some(&right), options);
         if options.is_large && program.outputs_declared {
-            // With so few models, even a small search leaves out symmetric images.
-            let few = ExhaustiveOptions { max_models: 0, detail: OutcomeDetail::Facts, ..options };
-            checked = check(&program, Some(&right), few).and(checked);
+            checked = check(&program, Some(&right), with_few_models(options)).and(checked);
         }
         if checked == Ok("open on the tables only") {
             println!("seed {seed} is open on the tables only\n{text}");
@@ -165,8 +209,8 @@ fn check_snapshots(program: &Program, options: ExhaustiveOptions) -> Result<(), 
     }
 }
 
-/// The deliberate bugs of this search, and of expiring facts.
-const BUGS: [ReductionBug; 48] = {
+/// The deliberate bugs of this search, and of windows.
+const BUGS: [ReductionBug; 70] = {
     use ReductionBug::*;
     [
         NeverLasting,
@@ -211,19 +255,42 @@ const BUGS: [ReductionBug; 48] = {
         CoverStamps,
         SupersedesAll,
         StaleFollowers,
-        ExpiryHidesErrors,
-        ExpirySent,
-        ExpiryJoined,
-        ExpiryObserved,
-        ExpiryVolatile,
-        ExpiryUnchecked,
+        EagerBlocksAll,
+        InertWithMail,
+        InertOnce,
+        WindowHidesErrors,
+        WindowSent,
+        WindowJoined,
+        WindowObserved,
+        WindowOutputs,
+        WindowTableKey,
+        WindowDerivedCounter,
+        WindowStaleGuard,
+        WindowUnshifted,
+        WindowCompared,
+        WindowAnyGroup,
+        WindowFalls,
+        WindowJumps,
+        WindowRestarts,
+        WindowUnstable,
+        WindowGivenFacts,
+        WindowOrdered,
+        WindowContext,
+        WindowReadsCounter,
+        WindowSpontaneous,
+        PrematureBatches,
+        PrematureMissesWindow,
+        PrematureNeverRests,
+        PrematureMustArrive,
+        PrematureDead,
     ]
 };
 
 #[test]
 fn every_deliberate_bug_of_the_search_is_listed() {
     let mut files = files_below(&root().join("src/engines/explorer/liveness"), "rs");
-    files.push(root().join("src/verifier/verify/simplify/expiry.rs"));
+    files.extend(files_below(&root().join("src/verifier/verify/simplify/windows"), "rs"));
+    files.push(root().join("src/verifier/verify/simplify/windows.rs"));
     let code: String = files.iter().map(read_text).collect();
     let names = code
         .split("ReductionBug::")
@@ -240,6 +307,7 @@ fn every_deliberate_bug_of_the_search_is_listed() {
 /// - `// faults: restarts 1` allows faults.
 /// - `// without: staging` switches a reduction off, because it would hide a mistake.
 /// - `// search: large` starts with the random runs and the symmetry of a large search.
+/// - `// search: few models` asks for the contested facts, but for no list of outcomes.
 /// - `// level: 3` allows the reference search to take over, which would otherwise hide that the
 ///   tables have lost an answer.
 struct Case {
@@ -283,6 +351,8 @@ impl Case {
             is_large: header("// search: ").any(|size| size == "large"),
             ..ExhaustiveOptions::DEFAULT
         };
+        let wants_few_models = header("// search: ").any(|wish| wish == "few models");
+        let options = if wants_few_models { with_few_models(options) } else { options };
         let bug = |name| {
             BUGS.into_iter()
                 .find(|bug| format!("{bug:?}") == name)

@@ -29,6 +29,7 @@ mod keyed;
 mod listed_outcomes;
 mod liveness;
 mod mixed;
+mod one_run;
 mod other_questions;
 mod proofs;
 mod protocols;

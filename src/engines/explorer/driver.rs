@@ -8,7 +8,7 @@ use search::checkpoint::{CheckpointReader, CheckpointWriter, Checkpoints};
 use search::cover::{ShardedStore, StateStore};
 use search::explore::{CheckpointSlot, SearchProgress};
 use search::system::SearchStop;
-use semantics::budget::Bound;
+use semantics::budget::{Bound, Budget};
 use std::fmt::Debug;
 use std::io;
 use std::sync::Arc;
@@ -27,6 +27,24 @@ pub enum SearchEnd {
     Bound(Bound),
     /// The program needs another algorithm, for this reason.
     NeedsFallback(&'static str),
+}
+
+/// A long computation does at least this many units of work before it pauses for other jobs.
+const MIN_WORK_BEFORE_PAUSE: usize = 1 << 13;
+
+/// Returns the work at which a search interrupts a computation that it begins after `work` units.
+/// It then begins that computation again, of which its tables keep most. Each attempt may do more
+/// than the one before, so the repetitions cost little, and the computation ends eventually.
+pub(crate) fn next_pause(work: usize) -> usize {
+    work + MIN_WORK_BEFORE_PAUSE.max(work / 4)
+}
+
+/// Returns whether evaluating local steps has taken far more work than the limit on transitions
+/// allows for. Without this test, a small limit would not bound the time of a search whose steps
+/// have thousands of facts.
+pub(crate) fn has_evaluated_too_much(evaluation_work: usize, budget: &Budget) -> bool {
+    const EVALUATION_PER_TRANSITION: usize = 32;
+    evaluation_work / EVALUATION_PER_TRANSITION > budget.max_transitions
 }
 
 /// A search that can pause and resume, and that keeps its states in a [`StateStore`].

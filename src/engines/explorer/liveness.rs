@@ -32,6 +32,7 @@
 //! | [`stems`] | states that another one *covers*, because it can do all that they can |
 //! | [`dead`] | *dead* messages, which their addressee will always ignore |
 //! | [`monotonicity`] | batches of messages that a node stores, and delays of *early* facts |
+//! | [`premature`] | deliveries long before a rule can read the message |
 //! | [`symmetry`] | states that differ only in names |
 //!
 //! # Why no fair run is missed
@@ -84,6 +85,7 @@ mod observers;
 mod outcomes;
 pub mod partial_order;
 mod plan;
+mod premature;
 mod pumping;
 mod repetition;
 mod rest;
@@ -104,7 +106,7 @@ pub use judge::FairFindings;
 pub use outcomes::RunEnding;
 pub use steps::FAILURE;
 
-use crate::driver::{ResumableSearch, SearchEnd};
+use crate::driver::{ResumableSearch, SearchEnd, next_pause};
 use crate::reduction::{Reductions, Savings};
 use dedalus::program::{Feature, Program, RelationId};
 use expansion::ExpansionNote;
@@ -124,10 +126,8 @@ use std::io;
 use stems::{FETCHED_AT_ONCE, StemSystem, StoredStems, UncoveredState, unpack_state};
 use stepper::system::asynchronous::AsynchronousSystem;
 use stepper::system::asynchronous::profile::{self, SampledState, StateProfile};
+use stepper::system::local::windows::Window;
 use tables::{FairTables, TableAccess};
-
-/// Adding this many local steps to their table takes about as long as a transition.
-const STEPS_PER_TRANSITION: usize = 2;
 
 /// Returns whether the search covers programs with a feature.
 pub fn supports(feature: Feature) -> bool {
@@ -148,6 +148,21 @@ pub fn supports(feature: Feature) -> bool {
     }
 }
 
+/// Returns why the search cannot handle a program, or `None` if it can.
+pub(crate) fn obstacle(program: &Program) -> Option<&'static str> {
+    if program.nodes.is_empty() || !program.is_supported_by(supports) {
+        return Some("an unsupported feature, or no nodes");
+    }
+    if program.has_partly_sorted_connection() {
+        return Some("a connection sorts only some of its messages");
+    }
+    // We forget the last snapshot of a node that crashes, but `never` can still see it.
+    if program.has(Feature::Crashes) && monotonicity::needs_every_snapshot(program) {
+        return Some("a property may observe a crashed node");
+    }
+    None
+}
+
 /// Returns whether this search suits a program with only `never` properties better than
 /// [`crate::safety`] does: its nodes receive batches, and some messages can be staged, that is,
 /// added to the local state one by one (see [`monotonicity`]).
@@ -164,11 +179,8 @@ pub fn reduces_batches(program: &Program, reductions: Reductions) -> bool {
         && program.is_supported_by(partial_order::supports)
 }
 
-/// A long computation does at least this many units of work before it pauses for other jobs.
-const MIN_WORK_BEFORE_PAUSE: usize = 1 << 15;
-
-/// The same, for a search with [`FairSearchOptions::repeats_messages`].
-const MIN_RACING_WORK: usize = 1 << 13;
+/// A look at the loops gets at least this many units of work.
+const MIN_JUDGING_WORK: usize = 1 << 15;
 
 /// Judging the loops of a complete search pauses once the total work has grown by this factor.
 const JUDGING_WORK_FACTOR: usize = 8;
@@ -209,6 +221,9 @@ pub struct FairSearchOptions {
     /// Whether to let messages arrive any number of times where that seems harmless
     /// (`liveness/repetition.rs`). This suits a search for invariants only.
     pub repeats_messages: bool,
+    /// The windows in which rules read stored facts. The caller must discard all results if one is
+    /// [refuted](stepper::system::local::LocalSteps::refuted_window).
+    pub windows: Vec<Window>,
 }
 
 /// A state in which partial-order reduction has left out some moves.
@@ -261,6 +276,7 @@ struct Control {
 ///     wanted: None,
 ///     is_large: false,
 ///     repeats_messages: false,
+///     windows: Vec::new(),
 /// };
 /// let mut search = FairSearch::new(&program, &Budget::default(), options).unwrap();
 /// let mut store = ShardedStore::default();
@@ -285,21 +301,14 @@ pub struct FairSearch<'p> {
 impl<'p> FairSearch<'p> {
     /// Prepares a search, or returns `None` if it does not support the program.
     pub fn new(program: &'p Program, budget: &Budget, options: FairSearchOptions) -> Option<Self> {
-        if program.nodes.is_empty() || !program.is_supported_by(supports) {
-            tracing::info!("no search for fair runs: an unsupported feature, or no nodes");
+        if let Some(reason) = obstacle(program) {
+            tracing::info!("no search for fair runs: {reason}");
             return None;
         }
 
-        if program.has_partly_sorted_connection() {
-            tracing::info!("no search for fair runs: a connection sorts only some of its messages");
-            return None;
-        }
-
-        let tables = FairTables::new(program, budget, &options);
-        // We forget the last snapshot of a node that crashes, but `never` can still see it.
-        if tables.tests_every_snapshot && program.has(Feature::Crashes) {
-            tracing::info!("no search for fair runs: a property may observe a crashed node");
-            return None;
+        let mut tables = FairTables::new(program, budget, &options);
+        if options.is_large && tables.steps.system.steps.opening_windows().next().is_some() {
+            tables.begin_postponing();
         }
 
         let control = Control {
@@ -336,8 +345,7 @@ impl<'p> FairSearch<'p> {
     /// The work of computing local steps, in transitions. [`Self::progress`] does not include it,
     /// although the tests for dead messages can need far more steps than the search takes.
     pub fn evaluation_work(&self) -> usize {
-        let steps = &self.stems.tables.steps;
-        steps.system.steps.charged_work() + steps.count() / STEPS_PER_TRANSITION
+        self.stems.tables.steps.evaluation_work()
     }
 
     /// Returns what the reductions have left out.
@@ -373,6 +381,7 @@ impl<'p> FairSearch<'p> {
     ) -> Result<Option<SearchEnd>, SearchStop> {
         self.restart_if_newly_lasting();
         self.restart_if_newly_counted();
+        self.restart_if_piling_up();
         if !self.control.is_started {
             self.start(store)?;
             return Ok(None);
@@ -406,22 +415,14 @@ impl<'p> FairSearch<'p> {
         Ok(None)
     }
 
-    /// Expands one round of states. A single state can take very long, so this also returns, with
-    /// the round unfinished, once the work on the tables has grown by half.
+    /// Expands one round of states. A single state can take very long, so this can pause.
     fn expand(&mut self, store: &mut dyn StateStore) -> Result<(), SearchStop> {
         let tables = &mut self.stems.tables;
         tables.learn_images()?;
+        tables.pause_at = tables.pause_at.min(next_pause(tables.total_work()));
 
         let budget = tables.steps.budget.clone();
-        let pause_at = tables.learned.work + MIN_WORK_BEFORE_PAUSE.max(tables.learned.work / 2);
-        tables.max_work = tables.max_work.min(pause_at);
-
-        let result = self.cover.advance(&mut self.stems, store, &budget);
-        let is_pause = self.stems.tables.learned.work > pause_at;
-        match result {
-            Err(SearchStop::Limit(Bound::Transitions)) if is_pause => Ok(()),
-            other => other,
-        }
+        self.cover.advance(&mut self.stems, store, &budget)
     }
 
     /// Handles the notes that the latest round has left about its states.
@@ -522,7 +523,7 @@ impl<'p> FairSearch<'p> {
     /// Looks for counterexamples in the loops of the states so far, with about a quarter of the
     /// work that these states took.
     fn judge_partial_search(&mut self, store: &mut dyn StateStore) -> Result<(), SearchStop> {
-        let allowance = self.progress().transitions / 4 + MIN_WORK_BEFORE_PAUSE;
+        let allowance = self.progress().transitions / 4 + MIN_JUDGING_WORK;
         let tables = &mut self.stems.tables;
         tables.max_work = tables.learned.work + allowance;
 
@@ -557,7 +558,7 @@ impl<'p> FairSearch<'p> {
         // than the stems, so we pause for other jobs. The next attempt gets a higher limit, because
         // its `work_so_far` includes this attempt.
         let work_so_far = tables.learned.work + self.cover.transitions;
-        let pause_at = JUDGING_WORK_FACTOR * (work_so_far + MIN_WORK_BEFORE_PAUSE);
+        let pause_at = JUDGING_WORK_FACTOR * (work_so_far + MIN_JUDGING_WORK);
         tables.max_work = tables.max_work.min(pause_at);
 
         match self.judge(store, StemCoverage::Complete) {
@@ -658,19 +659,17 @@ impl ResumableSearch for FairSearch<'_> {
             tables.steps.budget.max_transitions.saturating_sub(self.cover.transitions);
         tables.check_work()?;
 
-        if !self.options.repeats_messages {
-            return self.take_next_action(store);
+        // A search that only races another must not make it wait for any long computation.
+        if self.options.repeats_messages {
+            tables.pause_at = next_pause(tables.total_work());
         }
+        let result = self.take_next_action(store);
 
-        // This search only races another, which must not wait for any long computation.
-        let pause_at = tables.learned.work + MIN_RACING_WORK.max(tables.learned.work / 4);
-        tables.max_work = tables.max_work.min(pause_at);
-        match self.take_next_action(store) {
-            Err(SearchStop::Limit(Bound::Transitions))
-                if self.stems.tables.learned.work > pause_at =>
-            {
-                Ok(None)
-            }
+        let tables = &mut self.stems.tables;
+        let is_pause = tables.check_pause().is_err() || tables.cache.piling_up.is_some();
+        tables.pause_at = usize::MAX;
+        match result {
+            Err(SearchStop::Limit(Bound::Transitions)) if is_pause => Ok(None),
             result => result,
         }
     }

@@ -30,6 +30,7 @@
 //! | repetition | which requests have arrived | `liveness/repetition.rs` |
 //! | staging† | batches of stored messages | `liveness/monotonicity/staging.rs` |
 //! | early facts† | harmless delays | `liveness/monotonicity/early.rs` |
+//! | premature messages† | deliveries long before their use | `liveness/premature.rs` |
 //! | symmetry reduction | states that differ only in names | `liveness/symmetry.rs` |
 //!
 //! `liveness/monotonicity/additivity.rs` extends dead messages to nodes that receive batches.
@@ -53,6 +54,9 @@ pub use mutation::ReductionBug;
 use dedalus::program::feature::SupportsFeature;
 use semantics::mechanism::{Mechanism, Mechanisms};
 use serde::{Deserialize, Serialize};
+
+/// Postponing premature messages pays once this many are in flight to one node.
+pub(crate) const MIN_PREMATURE_MESSAGES: usize = 4;
 
 /// Statistics on how much each reduction has left out of a search.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -40,7 +40,7 @@ mod moves;
 mod node_states;
 mod system;
 
-use crate::driver::{ResumableSearch, SearchEnd};
+use crate::driver::{ResumableSearch, SearchEnd, next_pause};
 use crate::reduction::dead::{DeadMessages, PendingMessage};
 use crate::reduction::renaming::Renaming;
 use crate::reduction::{Reductions, Savings, symmetry};
@@ -58,6 +58,7 @@ use std::collections::BTreeMap;
 use std::io;
 use stepper::system::asynchronous::profile::{self, StateProfile};
 use stepper::system::asynchronous::{AsynchronousSystem, CopyCounting};
+use stepper::system::local::windows::Window;
 use system::MoveSystem;
 
 /// Returns whether the safety search is sound for programs with a feature.
@@ -137,14 +138,20 @@ impl<'p> SafetySearch<'p> {
         }
     }
 
+    /// Lets a new search use the windows in which rules read stored facts. The caller must discard
+    /// all results if one is [refuted](stepper::system::local::LocalSteps::refuted_window).
+    #[must_use]
+    pub fn with_windows(mut self, windows: &[Window]) -> Self {
+        let node_states = &mut self.move_system.node_states;
+        node_states.system.steps.set_windows(windows);
+        node_states.avoids_premature = node_states.system.steps.opening_windows().next().is_some()
+            && crate::liveness::obstacle(node_states.system.program).is_none();
+        self
+    }
+
     /// The unreduced transition system, whose local steps the search takes.
     pub fn system(&self) -> &AsynchronousSystem<'p> {
         &self.move_system.node_states.system
-    }
-
-    /// The program that is searched.
-    pub fn program(&self) -> &'p Program {
-        self.system().program
     }
 
     /// The number of transitions between global states since the search last started over.
@@ -317,9 +324,22 @@ impl ResumableSearch for SafetySearch<'_> {
             }
         }
 
-        let budget = self.move_system.node_states.budget.clone();
-        self.cover.advance(&mut self.move_system, store, &budget)?;
-        Ok(None)
+        // A single state can take very long, so the round can pause.
+        let node_states = &mut self.move_system.node_states;
+        node_states.pause_at = next_pause(node_states.total_work());
+        let budget = node_states.budget.clone();
+        let result = self.cover.advance(&mut self.move_system, store, &budget);
+
+        let node_states = &mut self.move_system.node_states;
+        let is_pause = node_states.total_work() > node_states.pause_at;
+        node_states.pause_at = usize::MAX;
+        match result {
+            Err(SearchStop::Limit(Bound::Transitions)) if is_pause => {
+                node_states.check_limits()?;
+                Ok(None)
+            }
+            result => result.map(|()| None),
+        }
     }
 
     fn finish(&mut self, store: &mut dyn StateStore, end: SearchEnd) -> SearchEnd {

@@ -36,6 +36,8 @@ mechanisms! {
     Theorem = "theorem",
     /// Random runs, also those that a long search takes in batches.
     RandomRuns = "random-runs",
+    /// One run of a confluent instance, for the goals that depend only on its outcome.
+    OneRun = "one-run",
     /// A search for each key.
     IndependentKeys = "independent-keys",
     /// A search for invariants in which messages repeat.
@@ -62,8 +64,10 @@ mechanisms! {
     SeparateInvariants = "separate-invariants",
     /// Drops the history that no liveness property reads.
     UnreadHistory = "unread-history",
-    /// Drops the kept facts that no rule can use again.
+    /// Forgets the stored facts that no rule can read again.
     ExpiredFacts = "expired-facts",
+    /// Postpones the messages that no rule can read yet.
+    PrematureMessages = "premature-messages",
 
     // The reductions, in `explorer::reduction`.
     /// The searches on tables of local steps, on which all other reductions build.
@@ -86,6 +90,8 @@ mechanisms! {
     PersistentSets = "persistent-sets",
     /// Partial-order reduction among the deliveries to one node.
     EagerSteps = "eager-steps",
+    /// Eager steps for ordered messages to a node that has not been seen to send.
+    Listeners = "listeners",
     /// Adds stored messages one by one instead of in every batch.
     Staging = "staging",
     /// Delivers monotonic messages at once. It builds on staging.

@@ -100,8 +100,8 @@ pub struct CheckObject {
     pub verdict: Verdict,
     /// `all-instances`, `this-instance` or `bounded`.
     pub scope: Scope,
-    /// `theorem:<name>`, `proof:<rules>`, `explored`, `runs` (two runs or a violation, from a
-    /// search that was not complete) or `bound:<which>`.
+    /// `theorem:<name>`, `proof:<rules>`, `explored`, `runs` (two runs, a violation, or one run of
+    /// a confluent instance, without a complete search) or `bound:<which>`.
     #[schemars(regex(pattern = "^(theorem:.+|proof:.+|explored|runs|bound:.+)$"))]
     pub basis: String,
     /// The nodes of the network.

@@ -13,7 +13,7 @@ use crate::simplify::choice::ChoiceComparison;
 use crate::simplify::{history, invariants, simplified};
 use crate::task::LARGE_SEARCH;
 use crate::task::{OutcomeDetail, ProgramArena, Task, TaskAim, TaskEnd};
-use dedalus::program::{Feature, Program};
+use dedalus::program::{Feature, Program, Promise, RelationKind};
 use semantics::budget::{Bound, Budget};
 use semantics::mechanism::Mechanism;
 use std::borrow::Cow;
@@ -157,9 +157,14 @@ impl<'d> Agenda<'d> {
             StopCondition::Violated => {
                 let program = &self.problem.program;
                 let open = known.open_among(&self.problem.goals).properties;
-                let is_implicit_key =
-                    |&index: &usize| program.is_implicit_key(&program.properties[index]);
-                !open.is_empty() && open.iter().all(is_implicit_key)
+                let is_routine_key = |&index: &usize| {
+                    let property = &program.properties[index];
+                    // Any run would have shown that static facts break their key.
+                    let is_static_key = matches!(property.promise, Some(Promise::Key(relation))
+                        if program.relation(relation).kind == RelationKind::Static);
+                    is_static_key || program.is_implicit_key(property)
+                };
+                !open.is_empty() && open.iter().all(is_routine_key)
             }
             StopCondition::AllDecided | StopCondition::AllContested => false,
         }

@@ -16,10 +16,11 @@ mod shorten;
 
 use crate::knowledge::{Evidence, StopReason};
 use crate::simplify::relaxation;
+use crate::simplify::windows::find_windows;
 use crate::statistics::SearchStatistics;
 use crate::task::{Algorithm, ProgramArena, Task};
 use dedalus::program::{Fact, Feature};
-use explorer::driver::{Driver, SearchEnd, Storage};
+use explorer::driver::{Driver, ResumableSearch, SearchEnd, Storage};
 use explorer::liveness::FairSearch;
 use explorer::safety::SafetySearch;
 use reference::{ReferenceSearches, ReferenceStep};
@@ -28,6 +29,7 @@ use semantics::budget::Bound;
 use semantics::mechanism::Mechanism;
 use shorten::shorten_violations;
 use stepper::system::asynchronous::AsynchronousSystem;
+use stepper::system::local::windows::Window;
 use tracing::{debug, info};
 
 /// The search for one task, across all the algorithms that it goes through.
@@ -35,6 +37,8 @@ pub(crate) struct ExhaustiveSearch<'d> {
     task: Task<'d>,
     programs: &'d ProgramArena,
     stage: Stage<'d>,
+    /// The windows of the task's program that no search has refuted.
+    windows: Vec<Window>,
     /// What the liveness search found before the reference search took over.
     liveness_evidence: Option<Evidence>,
     /// The algorithms that have been started, in order.
@@ -102,6 +106,7 @@ impl<'d> ExhaustiveSearch<'d> {
     pub(crate) fn new(task: Task<'d>, programs: &'d ProgramArena) -> Self {
         ExhaustiveSearch {
             stage: Stage::Start(task.algorithm),
+            windows: find_windows(task.program, task.options.reductions),
             task,
             programs,
             liveness_evidence: None,
@@ -195,10 +200,10 @@ impl<'d> ExhaustiveSearch<'d> {
     fn start(&mut self, algorithm: Algorithm, storage: &mut Storage<'_>) -> Stage<'d> {
         let stage = match algorithm {
             Algorithm::Safety => {
-                Stage::Safety(Box::new(safety::start(&self.task, self.programs, storage)))
+                Stage::Safety(Box::new(safety::start(&self.task, &self.windows, storage)))
             }
             Algorithm::Liveness | Algorithm::Repeating => {
-                let Some(driver) = liveness::start(&self.task, storage) else {
+                let Some(driver) = liveness::start(&self.task, &self.windows, storage) else {
                     let reason = "the liveness search is off, or does not support the program";
                     return self.fall_back_on_reference(Evidence::open(self.task.program), reason);
                 };
@@ -221,6 +226,9 @@ impl<'d> ExhaustiveSearch<'d> {
     ) -> Stage<'d> {
         let end = if dismiss { Some(driver.dismiss(storage)) } else { driver.step(storage) };
         self.charge_evaluation(driver.search.evaluation_work());
+        if self.drop_refuted_window(driver.search.system()) {
+            return self.start_over(Algorithm::Safety, &mut driver, end, storage);
+        }
         let Some(end) = end else { return Stage::Safety(driver) };
         self.record_progress(driver.progress);
 
@@ -232,22 +240,35 @@ impl<'d> ExhaustiveSearch<'d> {
             info!(?end, "falling back on the liveness search");
             return Stage::Start(Algorithm::Liveness);
         }
-        let has_expiring_facts = safety::has_expiring_facts(&self.task, &driver.search);
-        if has_expiring_facts && end == SearchEnd::Failure {
-            return self.restart_with_expired_facts();
-        }
         match safety::evidence(&self.task, driver.search, end) {
             Ok(evidence) => Stage::Ended(Box::new(shorten_violations(&self.task, evidence))),
-            Err(safety::SpuriousRun) if has_expiring_facts => self.restart_with_expired_facts(),
             Err(safety::SpuriousRun) => self.restart_with_dead_messages(),
         }
     }
 
-    fn restart_with_expired_facts(&mut self) -> Stage<'d> {
-        info!("restarting the safety search with all facts, because an expired one may matter");
-        let reductions = &mut self.task.options.reductions;
-        *reductions = reductions.without(Mechanism::ExpiredFacts);
-        Stage::Start(Algorithm::Safety)
+    /// Removes a window that a search has relied on and then refuted. Returns whether there was
+    /// one, in which case nothing that the search has found counts.
+    fn drop_refuted_window(&mut self, system: &AsynchronousSystem<'_>) -> bool {
+        let Some(index) = system.steps.refuted_window() else { return false };
+        let Window { edge, counter, .. } = self.windows.remove(index);
+        let counter = &self.task.program.relation(counter.relation).name;
+        info!(counter, ?edge, "restarting the search, because a step has refuted a window");
+        true
+    }
+
+    /// Discards a search, which may have ended already, and starts its algorithm again.
+    fn start_over<S: ResumableSearch>(
+        &mut self,
+        algorithm: Algorithm,
+        driver: &mut Driver<S>,
+        end: Option<SearchEnd>,
+        storage: &mut Storage<'_>,
+    ) -> Stage<'d> {
+        if end.is_none() {
+            driver.dismiss(storage);
+        }
+        self.record_progress(driver.progress);
+        Stage::Start(algorithm)
     }
 
     /// Removes the last legitimate cause of a spurious run: the safety search has dropped dead
@@ -271,7 +292,17 @@ impl<'d> ExhaustiveSearch<'d> {
     ) -> Stage<'d> {
         let end = if dismiss { Some(driver.dismiss(storage)) } else { driver.step(storage) };
         self.charge_evaluation(driver.search.evaluation_work());
+        if self.drop_refuted_window(driver.search.system()) {
+            return self.start_over(Algorithm::Liveness, &mut driver, end, storage);
+        }
         let Some(end) = end else { return Stage::Liveness(driver) };
+        if matches!(end, SearchEnd::NeedsFallback(_))
+            && driver.search.system().steps.relies_on_windows()
+        {
+            info!("restarting the search without windows, which may be why a run does not replay");
+            self.windows.clear();
+            return self.start_over(Algorithm::Liveness, &mut driver, Some(end), storage);
+        }
         self.record_progress(driver.progress);
 
         let evidence = liveness::evidence(self.task.program, driver.search, end);

@@ -6,6 +6,7 @@
 
 mod key_search;
 mod lead_search;
+pub mod one_run;
 mod other_instances;
 mod proofs;
 mod relaxed_search;
@@ -20,6 +21,7 @@ use crate::task::{ExhaustiveOptions, OutcomeDetail};
 use key_search::KEY_SEARCH;
 pub use key_search::parts::PartRequest;
 use lead_search::LEAD_SEARCH;
+use one_run::ONE_RUN;
 pub use other_instances::errors::failing_instance;
 use other_instances::{RANDOM_INSTANCES, TINY_INSTANCES};
 use proofs::{PROOF_FOR_CERTIFICATE, PROOF_WITH_GUESSES, SHORT_PROOF, WRITTEN_PROOF};
@@ -71,6 +73,8 @@ const CHECK: &[(JobKind, WorkShare)] = with_searches![
     (SHORT_PROOF, Last { percent: 100, at_least: 2 * M }),
     (PROOF_WITH_GUESSES, Retried { from: 1280 * K, percent: 30 }),
     (PROOF_WITH_GUESSES, Last { percent: 100, at_least: 400 * K }),
+    (ONE_RUN, Retried { from: 8 * K, percent: 25 }),
+    (ONE_RUN, Last { percent: 25, at_least: 32 * K }),
 ];
 
 /// Simulation cannot list all models, so it matters only if the search reaches a limit. The few

@@ -170,6 +170,11 @@ impl Evidence {
         self.properties.iter().any(KnownStatus::fails)
     }
 
+    /// Returns whether some property holds because it does in one run of a confluent instance.
+    pub fn rests_on_one_run(&self) -> bool {
+        self.properties.contains(&KnownStatus::Holds(HoldsBy::Confluence))
+    }
+
     /// Returns whether some property is open.
     pub(crate) fn has_open_property(&self) -> bool {
         self.properties.iter().any(KnownStatus::is_open)

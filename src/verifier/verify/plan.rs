@@ -24,8 +24,8 @@ pub enum StopCondition {
     /// Some property is violated, two runs have different outcomes, or all goals are decided.
     Refuted,
     /// Like `Refuted`, but after two different outcomes, the work on the properties goes on. The
-    /// exception is when the user wrote none of the open properties, because they only say that a
-    /// `table` has one row for each key. Of many cases, the first with a counterexample is the
+    /// exception is when the open properties only say that a `table` or a static relation has one
+    /// row for each key. Of many cases, the first with a counterexample is the
     /// last.
     Violated,
     /// All goals are decided.

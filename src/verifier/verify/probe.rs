@@ -7,12 +7,14 @@
 //!
 //! 1. Random runs with exact message counts and without reductions strike off the probes that they
 //!    violate. Usually, these are all, and that is much cheaper than a search.
-//! 2. A search decides the other probes. Simplifications and reductions preserve `never`, so they
+//! 2. In a confluent instance, [one run](crate::jobs::one_run) decides those that read the outcome.
+//! 3. A search decides the other probes. Simplifications and reductions preserve `never`, so they
 //!    hide no violation.
 //!
 //! Work is counted instead of timed, and its limits depend on the size of the main search.
 
 use crate::answer::Verdict;
+use crate::jobs::one_run::{follows_from_outcome, judge_one_run};
 use crate::knowledge::{Evidence, KnownStatus};
 use crate::plan::{Plan, StopCondition};
 use crate::problem::{Goals, Problem};
@@ -104,11 +106,19 @@ pub struct Prober<'a> {
     pub reductions: Reductions,
     /// The number of transitions of the main search.
     pub transitions: usize,
+    /// Whether the instance is known to be confluent, so that one run may stand for all.
+    pub is_confluent: bool,
     /// The limits of the user.
     pub budget: &'a Budget,
 }
 
-impl Prober<'_> {
+impl<'a> Prober<'a> {
+    /// Returns a prober for another program, whose main search had this many transitions.
+    #[must_use]
+    pub fn for_variant(self, program: &'a Program, transitions: usize) -> Self {
+        Prober { program, transitions, is_confluent: false, ..self }
+    }
+
     /// Finds out whether the bodies of `rules` are ever true. Their heads are ignored, except to
     /// tell which of them are observer rules.
     pub fn probe(&self, rules: &[Rule]) -> Vec<BodyTruth> {
@@ -118,6 +128,9 @@ impl Prober<'_> {
     /// Like [`Self::probe`], with this goal for the random runs that precede the search.
     pub fn probe_with(&self, rules: &[Rule], goal: SamplingGoal) -> Vec<BodyTruth> {
         let mut truths = self.sample(rules, goal).truths;
+        if self.is_confluent && truths.contains(&BodyTruth::Unknown) {
+            self.judge_by_outcome(rules, &mut truths);
+        }
         let unknown: Vec<usize> =
             truths.iter().positions(|truth| *truth == BodyTruth::Unknown).collect();
         if unknown.is_empty() {
@@ -136,6 +149,27 @@ impl Prober<'_> {
             };
         }
         truths
+    }
+
+    /// Decides the unknown bodies that depend only on the outcome.
+    fn judge_by_outcome(&self, rules: &[Rule], truths: &mut [BodyTruth]) {
+        let outputs = self.program.outputs.clone();
+        let program = Program { outputs, ..with_probes(self.program, rules) };
+        let properties = truths
+            .iter()
+            .positions(|truth| *truth == BodyTruth::Unknown)
+            .filter(|&index| follows_from_outcome(&program, index, self.reductions.mutation))
+            .collect();
+        let goals = Goals { outcome: false, properties };
+        if goals.is_empty() {
+            return;
+        }
+
+        let Some(evidence) = judge_one_run(&program, &goals, &self.limits()) else { return };
+        for index in goals.properties {
+            let is_never_true = evidence.properties[index].holds();
+            truths[index] = if is_never_true { BodyTruth::Never } else { BodyTruth::Sometimes(0) };
+        }
     }
 
     /// Checks goals of a variant of the program within the limits of a probe, and replays any
@@ -263,7 +297,8 @@ impl Prober<'_> {
 
     /// Returns the limits that all searches for one call share.
     fn limits(&self) -> Budget {
-        let transitions = self.transitions.saturating_mul(SEARCH_FACTOR).max(SMALL_SEARCH);
+        let at_least = SMALL_SEARCH / self.program.step_cost();
+        let transitions = self.transitions.saturating_mul(SEARCH_FACTOR).max(at_least);
         Budget {
             max_transitions: transitions.min(self.budget.max_transitions),
             max_facts: MAX_FACTS.min(self.budget.max_facts),

@@ -10,19 +10,19 @@
 //! | [`needed_faults`] | drops message loss and crashes, which `never` cannot tell from delays |
 //! | [`invariants`] | gives safety and liveness separate searches |
 //! | [`history`] | drops the history that no liveness property reads |
-//! | [`expiry`] | drops the kept facts that no rule can use again |
+//! | [`windows`] | finds when rules can read a stored fact, which only then is part of a state |
 //! | [`keys`] | splits a program into one part for each independent key |
 //! | [`relaxation`] | over-approximates the runs, for example by ignoring the order of channels |
 //! | [`choice`] | reduces confluence up to `choice` and inputs to searches for ultimate models |
 
 pub(crate) mod choice;
-pub(crate) mod expiry;
 pub mod history;
 pub(crate) mod invariants;
 pub(crate) mod keys;
 pub mod needed_faults;
 pub(crate) mod relaxation;
 pub mod slice;
+pub mod windows;
 
 use crate::task::{Algorithm, ProgramArena, Task};
 use dedalus::program::feature::SupportsFeature;
@@ -30,8 +30,9 @@ use semantics::mechanism::Mechanism;
 
 /// All simplifications, each with the features that it supports. A simplification is off for a
 /// program with any other feature.
-pub const SUPPORT: [(&str, SupportsFeature); 8] = [
-    (expiry::NAME, expiry::supports),
+pub const SUPPORT: [(&str, SupportsFeature); 9] = [
+    (windows::EXPIRY, windows::expiry_supports),
+    (windows::POSTPONEMENT, windows::postponement_supports),
     (history::NAME, history::supports),
     (keys::NAME, keys::supports),
     (invariants::NAME, invariants::supports),

@@ -113,6 +113,77 @@ never bad; bad() :- won(0); | never bad; bad() :- won(1), won(2); | never bad; b
     | never bad; bad() :- won(B), notin tally(B, _); | never bad; bad() :- ballot(B), tally(B, 3); | never g;
 g() :- won(#a, 2), vote(#a, b, 1), notin ask(#b, 2); | g() :- won(#a, B), ask(#b, B);";
 
+/// Numbered messages that a node stores, and mostly reads in their order.
+pub const SEQUENCES: &str = "
+nodes a, b; go(#a)@1; table cursor(-> number); cursor(#b, 1)@1; keep log, acked, p;
+serial; | serial; | serial; | serial b; | | serial; fifo ack; | serial; causal ack;
+item(#a, 1); item(#a, 2); item(#a, 3); | item(#a, 1); item(#a, 2); item(#a, 3); | item(#a, 1); item(#a, 3); item(#a, 4);
+due() :- go(); | due() :- go(); | due() :- go(); | due() :- go(); | due() :- go(); due() :- ack(1); \
+    | due() :- go(); due() :- tick(); timer tick; tick()@async :- go();
+data(#b, N)@async :- due(), item(N); | data(#b, N)@async :- due(), item(N), notin acked(N); \
+    | data(#b, N)@async :- due(), item(N); | data(#b, N)@async :- due(), item(N); data(#b, 4)@async :- item(4);
+keep stored; stored(N)@next :- data(N); | keep stored; stored(N) :- data(N); | keep stored; stored(N) :- data(N); \
+    | keep stored; stored(N)@next :- data(N), cursor(M), N >= M; | table stored(number); stored(N)@next :- data(N); \
+    | keep stored; stored(N)@next :- data(N); | keep stored; stored(N)@next :- data(N); | keep stored; stored(N) :- data(N); \
+    | keep stored; stored(N)@next :- data(N), N != 2; | keep stored; stored(N) :- data(N); \
+    | keep stored; stored(N)@next :- data(N), notin p(); \
+    | stored(N)@next :- data(N); stored(N)@next :- stored(N), notin data(N); \
+    | keep stored; fresh(N)@next :- data(N); stored(N)@next :- fresh(N), cursor(M), N > M;
+ready(N) :- cursor(N), stored(N); | ready(N) :- cursor(N), stored(N); | ready(N) :- cursor(N), N < 4; \
+    | ready(N) :- cursor(N), stored(M), M == N; | ready(N) :- cursor(N), N < 4, step(); must step() :- cursor(N), N < 4;
+cursor(N + 1)@next :- ready(N); | cursor(N + 1)@next :- ready(N); | cursor(N + 1)@next :- ready(N); \
+    | cursor(N + 1)@next :- ready(N); | cursor(N + 1)@next :- ready(N); | cursor(N + 1)@next :- ready(N), N < 2; \
+    | cursor(N + 1)@next :- ready(N); | cursor(N + 2)@next :- ready(N); \
+    | cursor(N + 1)@next :- ready(N), N < 3; cursor(1)@next :- ready(3);
+log(N)@next :- ready(N), stored(N); | log(N)@next :- ready(N), notin stored(N); | log(N)@next :- ready(N), stored(N); \
+    | log(N)@next :- ready(N), notin stored(N + 1); | log(N)@next :- ready(N), stored(M), M + 1 == N;
+ack(#a, N)@async :- ready(N), N < 2; acked(N)@next :- ack(N); p()@next :- ready(2);
+| | | durable stored, cursor, log; | durable stored, cursor, log; | durable cursor, log; | durable stored;
+output log; | output log; | output log, cursor; | output log; choice acked; | output log; finally never o; \
+    | finally never o; | never o; output log; | never o; | never g; \
+    | finally never h; history h; h() :- log(3), notin log(2);
+o() :- log(3); | o() :- log(2), notin log(1); | o() :- cursor(3), notin log(2); | o() :- cursor(4), log(1), log(2), log(3);
+g() :- log(#b, 3), notin acked(#a, 1); | g() :- cursor(#b, 1), acked(#a, 1);";
+
+/// A leader whose followers apply a stream of updates, and mostly send nothing.
+pub const FOLLOWERS: &str = "
+nodes a, b, c; peer(#a, b); | nodes a, b, c; peer(#a, b); | nodes a, b, c; peer(#a, b); peer(#a, c);
+serial; fifo; | serial; fifo; | serial; fifo; | serial b; fifo; | serial; fifo op; | fifo; | serial; causal;
+on(#a); go(#a)@1; table value(-> count, last); value(0, none)@1; keep p;
+may 2 put(N + 1, V) :- on(), value(N, _), N < 2, V in {x, y}; | must put(N + 1, V) :- on(), value(N, _), N < 2, V in {x, y}; \
+    | put(N + 1, x) :- on(), value(N, _), N < 3; \
+    | put(N + 1, x) :- tick(), value(N, _); timer tick; tick()@async :- go(); tick()@async :- put(N, _), N < 3;
+value(N, V)@next :- put(N, V); op(#P, N, V)@async :- put(N, V), peer(P);
+value(N, V)@next :- op(N, V); | value(N, V)@next :- op(N, V); | value(N, V)@next :- op(N, V), notin p(); \
+    | value(N, V)@next :- op(N, V), value(M, _), M + 1 == N;
+| | | p()@next :- op(2, _); | p()@next :- value(1, _), notin op(_, _), notin on(); | p()@next :- stop(); stop(#b)@async :- go(); \
+    | p()@next :- stop(); stop(#b)@async :- relay(); relay(#c)@async :- go(); | p()@next :- done(); done(#a)@async :- op(2, _);
+| | | durable value;
+output value; | output value, p; | finally never g; | finally never g; | never g; output value; | finally never g; never o; \
+    | finally never h; history h; h() :- value(#b, 1, _), p(#b);
+o() :- value(2, _), p();
+g() :- value(#a, N, V), notin value(#b, N, V); | g() :- value(#a, 2, _), value(#b, 0, _);";
+
+/// Programs that are mostly confluent, with a goal that mostly reads their outputs.
+pub const OUTCOMES: &str = "
+nodes a, b; peer(#a, b); peer(#b, a); | nodes a, b, c; peer(#a, b); peer(#b, c);
+| | | serial; | serial; | fifo; | serial; fifo; | causal; | serial; drift 2; | serial; timely;
+on(#a); timer tick; go(#a)@1; | on(#a); timer tick; go(#a)@1; go(#b)@2;
+output p, q, best; | output p, q, best; | output p, q, best; | output p, q, best; | output p, q, best; | output p, best;
+keep p, q, best; | keep p, q, best; durable p, q, best; | keep p, q, best; | keep p, q, best; \
+    | keep p, q, best; | keep p, best; q()@next :- q(), notin tick();
+m(#P)@async :- go(), peer(P); tick()@async :- go();
+n(#P)@async :- m(), peer(P); | n(#P)@async :- tick(), peer(P);
+k(#P)@async :- n(), peer(P); | k(#P)@async :- go(), peer(P);
+p()@next :- $; | p() :- $; | p()@next :- $; | p() :- $; | p()@next :- $; | p()@next :- $%;
+q()@next :- $; | q() :- $; | q() :- p(), on(); | q()@next :- p(); | q()@next :- $%;
+lattice best(N: max); best(1) :- p(); best(2) :- k();
+| | | | | | | | | may 1 act() :- on(); ! | must act() :- on(), notin p(); p()@next :- act();
+o() :- q()%; | o() :- p()%; | o() :- p(), q(); | o() :- p(), on(); | o() :- q(); \
+    | o() :- best(N), N > 1; | o() :- exact best(1); | o() :- $%;
+never o; | finally never o; | finally never o; | finally o; | reachable o; | never g; | finally never g;
+g() :- q(#A), p(#B), A != B; | g() :- p(#A), notin p(#B), peer(#A, B);";
+
 const CAUSES: &str = "m()|m()|n()|n()|k()|k()|tick()|tick()|go()";
 
 const GUARDS: &str = "|||, p()|, q()|, on()|, notin p()|, notin p()|, notin q()|, notin on()";

@@ -16,6 +16,7 @@ const CALLERS: &[(&str, &[&str])] = &[
     (
         "engines/machine",
         &[
+            "verifier/verify/jobs/one_run",
             "verifier/verify/jobs/simulation",
             "verifier/verify/jobs/theorem",
             "verifier/verify/simplify/keys",

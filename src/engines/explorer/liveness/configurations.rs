@@ -328,6 +328,9 @@ impl FairTables<'_> {
                     continue;
                 }
             }
+            if sending == SendMode::InLoop && self.is_postponed(base.local, message) {
+                continue;
+            }
             if !self.is_dead(base.local, base.counters, message)? {
                 let ahead = self.steps.count_queued_before(message, &messages);
                 let rank = self.rank_at_back(configuration, message) + ahead;

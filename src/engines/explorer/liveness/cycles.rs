@@ -37,6 +37,8 @@ pub(super) struct CycleAnalysis {
     components: Vec<Vec<StepId>>,
     /// For each message, whether a cyclic step sends it.
     recurs: Vec<bool>,
+    /// For each node, whether it is the addressee of such a message.
+    gets_mail: Vec<bool>,
     /// Whether timers in loops fire only when the system is quiet (semantics §2). That is so if the
     /// program is `timely`, and nothing goes on forever without timers.
     pub timers_wait_for_quiet: bool,
@@ -58,7 +60,13 @@ impl CycleAnalysis {
             }
         }
 
+        let mut gets_mail = vec![false; steps.program.nodes.len()];
+        for (message, &recurs) in steps.table.messages.iter().zip(&cyclic.recurs) {
+            gets_mail[message.to] |= recurs;
+        }
+
         CycleAnalysis {
+            gets_mail,
             analyzed_steps: steps.table.known.len(),
             analyzed_steps_by_node,
             component_by_local,
@@ -80,6 +88,11 @@ impl CycleAnalysis {
     /// Returns whether a cyclic step sends a message, or sets it as a timer.
     pub(super) fn recurs(&self, message: MessageId) -> bool {
         self.recurs.get(message.index()) == Some(&true)
+    }
+
+    /// Returns whether a cyclic step sends to a node, or sets one of its timers.
+    pub(super) fn gets_mail(&self, node: NodeId) -> bool {
+        self.gets_mail.get(node.index()) == Some(&true)
     }
 
     /// Returns the component of a local state, or `None` if no cyclic step starts there.

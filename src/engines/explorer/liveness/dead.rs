@@ -33,6 +33,9 @@
 //! no fact that anything can notice, and leaves the run fair. A node that recovers from a restart
 //! receives nothing, so testing a message in that local state too can only keep it alive.
 //!
+//! A [premature](super::premature) message is never dead, because it stands for earlier deliveries
+//! too, which only its staging examines.
+//!
 //! A step that becomes known later can *revive* a message, by leading to a local state that does
 //! not ignore it. So each drop is a guess until [`DeadGuesses::find_revived`] has tested it against
 //! all steps, and the search starts over if a guess was wrong.
@@ -95,6 +98,11 @@ impl FairTables<'_> {
     ) -> Result<bool, SearchStop> {
         if self.steps.has_crashed(local) {
             return Ok(true);
+        }
+        let is_premature = self.is_premature(local, message);
+        plant_bug!(self.steps.mutation, ReductionBug::PrematureDead, is_premature = false);
+        if is_premature || self.is_postponed(local, message) {
+            return Ok(false);
         }
 
         let may_guess = self.reductions.uses(Mechanism::DeadMessages)

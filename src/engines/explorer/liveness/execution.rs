@@ -40,6 +40,9 @@ pub(super) struct PlanExecution<'t, 'p> {
     /// The messages that the plan has staged, which arrive with the next step of their node.
     /// Absorbed ones stay in this list, so that their later copies do too.
     staged: Vec<MessageId>,
+    /// For each node, the latest position in `schedule` at which a further idle step would have
+    /// made no difference.
+    free_positions: Vec<Option<usize>>,
     /// The steps so far.
     schedule: Vec<ScheduledStep>,
 }
@@ -61,6 +64,7 @@ impl<'t, 'p> PlanExecution<'t, 'p> {
         let locals = nodes.map(|node| tables.steps.initial_local(node)).collect();
         let mut execution = PlanExecution {
             network: Network::new(tables.steps.program),
+            free_positions: vec![None; tables.node_count],
             tables,
             locals,
             staged: Vec::new(),
@@ -94,7 +98,10 @@ impl<'t, 'p> PlanExecution<'t, 'p> {
         let received = steps.list(planned.received).to_vec();
         match steps[planned.step].action {
             StepAction::Evaluate => self.deliver(node, received, planned.variant)?,
-            StepAction::Stage => self.staged.extend(received),
+            StepAction::Stage if steps.message(received[0]).is_staged() => {
+                self.staged.extend(received);
+            }
+            StepAction::Stage => self.deliver_earlier(node, received[0])?,
             StepAction::Restart => self.restart(node)?,
         }
         Ok(())
@@ -142,6 +149,25 @@ impl<'t, 'p> PlanExecution<'t, 'p> {
             self.take_exact_step(node, &staged.messages, FaultVariant::default())?;
         }
         self.take_exact_step(node, &received, variant)
+    }
+
+    /// Lets a [premature](super::premature) message arrive back when its node had time for it.
+    fn deliver_earlier(&mut self, node: NodeId, message: MessageId) -> Result<(), PlanError> {
+        let position = self.free_positions[node].ok_or(PlanError::Infeasible)?;
+        let oldest = self.network.envelopes().iter().position(|it| it.message == message);
+        self.network.receive(oldest.ok_or(PlanError::Infeasible)?, 1, self.schedule.len() as u32);
+
+        let steps = &mut self.tables.steps;
+        let MessageInfo { fact, alone, .. } = *steps.message(message);
+        let staging = steps.step(self.locals[node], StepAction::Stage, alone)?;
+        self.locals[node] = steps[staging].effect.to;
+
+        let delivered = Delivered { fact: steps.fact(fact).clone(), from: None, copies: 1 };
+        self.schedule.insert(position, ScheduledStep::new(node, [delivered]));
+        for later in self.free_positions.iter_mut().flatten().filter(|it| **it >= position) {
+            *later += 1;
+        }
+        Ok(())
     }
 
     /// Delivers, one by one, the copies that hold up `received` on ordered channels.
@@ -197,6 +223,11 @@ impl<'t, 'p> PlanExecution<'t, 'p> {
         received: &[MessageId],
         variant: FaultVariant,
     ) -> Result<(), PlanError> {
+        let local = self.locals[node];
+        if self.tables.may_postpone(local) && self.tables.steps.can_idle_freely(local)? {
+            self.free_positions[node] = Some(self.schedule.len());
+        }
+
         let steps = &mut self.tables.steps;
         let inbox = steps.intern_set(received.to_vec());
         let step = steps.step(self.locals[node], StepAction::Evaluate, inbox)?;

@@ -74,7 +74,15 @@ impl Activity {
             received.extend(tables.steps.inbox(step));
             for message in tables.steps.sent_and_timers(step) {
                 sent.push(message);
-                if tables.is_lasting(graph.nodes(edge.to), message) {
+                let nodes = graph.nodes(edge.to);
+                let addressee = tables[nodes[tables.steps.message(message).to]].local;
+                let may_stay = tables.is_postponed(addressee, message);
+                plant_bug!(
+                    tables.steps.mutation,
+                    ReductionBug::PrematureMustArrive,
+                    may_stay = false
+                );
+                if !may_stay && tables.is_lasting(nodes, message) {
                     sent_lasting.push(message);
                 }
             }

@@ -82,7 +82,13 @@ impl FairFindings {
         coverage: StemCoverage,
     ) -> Result<JudgingResult, SearchStop> {
         let graph = if !tables.steps.program.outputs.is_empty() {
-            LoopGraph::build(tables, &mut stems, WantedLoops::All)?
+            let limit = combination_limit(tables.steps.program, options);
+            let wanted = if has_loop_properties(tables) {
+                WantedLoops::All
+            } else {
+                WantedLoops::ForOutcomes { limit }
+            };
+            LoopGraph::build(tables, &mut stems, wanted)?
         } else if has_loop_properties(tables) {
             LoopGraph::build(tables, &mut stems, WantedLoops::ForProperties)?
         } else {
@@ -100,7 +106,7 @@ impl FairFindings {
         coverage: StemCoverage,
     ) -> Result<JudgingResult, SearchStop> {
         let program = tables.steps.program;
-        let shows_outcomes = graph.wanted == WantedLoops::All;
+        let shows_outcomes = graph.wanted != WantedLoops::ForProperties;
         let has_loop_properties = has_loop_properties(tables);
         if coverage == StemCoverage::Complete && tables.has_new_steps() {
             tracing::debug!("the graph of loops has new steps, so all guesses are tested again");
@@ -120,6 +126,7 @@ impl FairFindings {
         // The new table notes whether any message is lasting (has uncounted copies). Building the
         // graph can make a message lasting, so it has to come first.
         let mut outcomes = OutcomeTable::new(tables, coverage, outcome_limit(options));
+        outcomes.is_complete = !graph.lacks_outcomes;
         // For each contradicted goal, the number of components that contradict it.
         let mut contradicted = BTreeMap::new();
         for component in components {
@@ -145,7 +152,7 @@ impl FairFindings {
         }
 
         if shows_outcomes {
-            outcomes.add_images(tables, image_limit(program, options))?;
+            outcomes.add_images(tables, combination_limit(program, options))?;
             let mut replayer = OutcomeReplayer::new(tables, stems.reborrow(), graph, outcomes);
             let comparison = replayer.judge_outcomes(options, coverage)?;
             self.keep_better_comparison(comparison, coverage == StemCoverage::Complete);
@@ -204,9 +211,9 @@ fn outcome_limit(options: &FairSearchOptions) -> usize {
     options.max_models.max(needed)
 }
 
-/// Returns the number of outcomes from which on we add only those symmetric images that show a new
-/// fact.
-fn image_limit(program: &Program, options: &FairSearchOptions) -> usize {
+/// Returns the number of outcomes from which on we add only those symmetric images, and those
+/// combinations of inert nodes, that show a new fact.
+fn combination_limit(program: &Program, options: &FairSearchOptions) -> usize {
     // If many outcomes can share a model, a limit might cut a list of models that fits.
     let may_share_models = program.has(Feature::Crashes) || program.compares_inputs();
     if may_share_models || options.choices.is_some() || options.wanted.is_some() {

@@ -61,7 +61,10 @@ pub(super) enum WantedLoops {
     /// Those that may contradict a property.
     #[default]
     ForProperties,
-    /// All of them, for their outcomes.
+    /// Enough to have all outcomes. If there are more than `limit`, this many are enough, provided
+    /// that they show each fact that some outcome has, and each that some outcome lacks.
+    ForOutcomes { limit: usize },
+    /// All of them.
     All,
 }
 
@@ -69,6 +72,8 @@ pub(super) enum WantedLoops {
 #[derive(Debug, Default)]
 pub(super) struct LoopGraph {
     pub wanted: WantedLoops,
+    /// Whether the limit of [`WantedLoops::ForOutcomes`] may have left some out.
+    pub lacks_outcomes: bool,
     /// Each state as the [`state_key`] of its configurations.
     states: SliceInterner,
     /// The origin of each state.

@@ -7,7 +7,9 @@
 use super::counters::CounterSet;
 use super::ids::{List, MessageId};
 use super::steps::Steps;
+use crate::reduction::ReductionBug;
 use bytemuck::{Pod, Zeroable};
+use dedalus::plant_bug;
 use dedalus::program::{Fact, NodeId, Program, RelationId, SendKey};
 use search::words::number;
 use serde::{Deserialize, Serialize};
@@ -62,6 +64,8 @@ pub(super) struct MessageInfo {
     pub is_absorbed: bool,
     /// Whether it is staged as soon as it is sent.
     pub is_early: bool,
+    /// Whether it can be [postponed](super::premature) while it is premature.
+    pub can_wait: bool,
     /// Whether some cycle was seen to add copies of it ([`super::pumping`]).
     pub is_pumped: bool,
     /// Whether some step in the table sends it to its own node, or sets it as a timer.
@@ -89,7 +93,7 @@ impl MessageInfo {
 }
 
 /// A set of messages with the same addressee.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Pod, Zeroable)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Pod, Zeroable)]
 #[repr(C)]
 pub(super) struct MessagesTo {
     pub to: NodeId,
@@ -152,12 +156,30 @@ impl Steps<'_> {
             is_absorbed: treatment.is_absorbed && staged_as.is_some(),
             // This needs no such guard, because a program with `serial` has no early facts.
             is_early: treatment.is_early,
+            can_wait: self.can_wait(relation, to),
             is_pumped: false,
             is_sent_by_addressee: false,
             max_copies: 1,
         });
         self.table.message_ids.insert((to, fact, channel), id);
         id
+    }
+
+    /// Returns the mail that does not travel to a node on one of its channels.
+    pub(super) fn without_channel(
+        &mut self,
+        mail: Mail,
+        to: NodeId,
+        channel: IncomingChannel,
+    ) -> Mail {
+        let is_elsewhere = |id: &MessageId| {
+            let message = self.message(*id);
+            let is_on_channel = message.channel == Some(channel);
+            plant_bug!(self.mutation, ReductionBug::EagerBlocksAll, is_on_channel = true);
+            message.to != to || !is_on_channel
+        };
+        let messages = self.list(mail).iter().flat_map(|group| self.list(group.messages));
+        self.intern_mail(&Vec::from_iter(messages.copied().filter(is_elsewhere)))
     }
 
     /// Groups messages by their addressees, and removes duplicates.

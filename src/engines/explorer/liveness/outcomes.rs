@@ -136,7 +136,7 @@ fn has_exact_paths(tables: &FairTables<'_>, coverage: StemCoverage) -> bool {
     let program = tables.steps.program;
     let has_lasting_messages = !tables.learned.lasting_relations.is_empty();
     plant_bug!(tables.steps.mutation, ReductionBug::Unreplayed, has_lasting_messages = false);
-    if has_lasting_messages || tables.has_pasts || program.is_timely() {
+    if has_lasting_messages || tables.learned.postpones || tables.has_pasts || program.is_timely() {
         return false;
     }
 

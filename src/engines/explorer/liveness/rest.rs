@@ -83,7 +83,7 @@ impl FairTables<'_> {
         &mut self,
         configuration: ConfigurationId,
     ) -> Result<Option<Vec<MessageId>>, SearchStop> {
-        let Configuration { local, due, .. } = self[configuration];
+        let local = self[configuration].local;
         if self.steps.has_crashed(local) {
             return Ok(Some(Vec::new()));
         }
@@ -92,12 +92,13 @@ impl FairTables<'_> {
         if !cycles.has_analyzed(local) {
             // This is a guess, which the next analysis replaces.
             let idle = self.steps.idle_step(local)?;
-            let seems_at_rest = due.is_empty() && !self.steps[idle].changes_local_state();
+            let has_mail = self.due_in_loop(configuration).next().is_some();
+            let seems_at_rest = !has_mail && !self.steps[idle].changes_local_state();
             return Ok(if seems_at_rest { Some(Vec::new()) } else { None });
         }
 
         let Some(component) = cycles.component(local) else { return Ok(None) };
-        if !self.due_messages(configuration).all(|message| cycles.recurs(message)) {
+        if !self.due_in_loop(configuration).all(|message| cycles.recurs(message)) {
             return Ok(None);
         }
 
@@ -105,7 +106,7 @@ impl FairTables<'_> {
         let never_leaves =
             cycles.steps_in(component).iter().all(|&id| self.steps[id].from == local);
         let mut pending = if never_leaves { self.steps.obligations(local)? } else { Vec::new() };
-        pending.extend(self.due_messages(configuration));
+        pending.extend(self.due_in_loop(configuration));
 
         // A fair loop has a step that consumes each pending message, and in any case some step.
         let any_step = None;
@@ -163,7 +164,8 @@ impl FairTables<'_> {
         let Some(component) = self.learned.cycles.component(local) else { return Ok(true) };
         for message in self.steps.list(messages).to_vec() {
             let has_consumer = self.ask_certainly_sent(component, Some(message))?.is_some();
-            if !has_consumer && !self.is_dead(local, counters, message)? {
+            let may_stay = self.is_postponed(local, message);
+            if !has_consumer && !may_stay && !self.is_dead(local, counters, message)? {
                 return Ok(false);
             }
         }
@@ -172,7 +174,7 @@ impl FairTables<'_> {
 
     /// Returns a configuration without the lasting messages whose copies have all arrived when a
     /// loop starts: those that do not recur, or every lasting message if loops start in a quiet
-    /// state.
+    /// state. Its [postponed](super::premature) copies are dropped too.
     pub(crate) fn at_loop_start(&mut self, configuration: ConfigurationId) -> ConfigurationId {
         let cycles = &self.learned.cycles;
         let lasting = if cycles.timers_wait_for_quiet {
@@ -182,7 +184,11 @@ impl FairTables<'_> {
             recurring.retain(|&message| cycles.recurs(message));
             self.steps.intern(&recurring)
         };
-        self.intern_configuration(Configuration { lasting, ..self[configuration] })
+
+        let mut due = self.due(configuration).to_vec();
+        due.retain(|copy| !self.is_postponed(self[configuration].local, copy.message));
+        let due = self.steps.intern(&due);
+        self.intern_configuration(Configuration { due, lasting, ..self[configuration] })
     }
 
     /// Returns whether a node is quiet in the sense of `timely` (semantics §2): only timers are

@@ -56,6 +56,8 @@ enum RestartReason<'p> {
     LastingOrdered,
     /// See [`super::superseded`].
     NotSuperseded,
+    /// See [`super::premature`].
+    PrematureMessages { relation: &'p str },
 }
 
 impl fmt::Display for RestartReason<'_> {
@@ -92,6 +94,11 @@ impl fmt::Display for RestartReason<'_> {
             Self::NotSuperseded => {
                 f.write_str("it has found more messages that can follow another on its channel")
             }
+            Self::PrematureMessages { relation } => write!(
+                f,
+                "several `{relation}` messages are in flight before a rule can read them, so it \
+                 postpones such messages"
+            ),
             Self::PrecisionRaised => f.write_str(
                 "a possible violation or outcome could not be confirmed, so it tracks resent \
                  messages more precisely (level 2)",
@@ -168,6 +175,15 @@ impl FairSearch<'_> {
         if let Some(relation) = self.stems.tables.cache.newly_counted {
             let relation = &self.program().relation(relation).name;
             self.request_restart(RestartReason::NotIdempotent { relation });
+        }
+    }
+
+    /// Requests a restart if it has become worthwhile to postpone premature messages.
+    pub(super) fn restart_if_piling_up(&mut self) {
+        if let Some(relation) = self.stems.tables.cache.piling_up.take() {
+            self.stems.tables.begin_postponing();
+            let relation = &self.program().relation(relation).name;
+            self.request_restart(RestartReason::PrematureMessages { relation });
         }
     }
 

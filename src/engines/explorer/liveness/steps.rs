@@ -18,7 +18,7 @@ use super::monotonicity::{RelationTreatment, is_additive, treatments};
 use crate::reduction::ReductionBug;
 use bytemuck::{Pod, cast_slice};
 use dedalus::plant_bug;
-use dedalus::program::{Fact, NodeId, Program};
+use dedalus::program::{Fact, NodeId, Program, RelationId};
 use rustc_hash::FxHashMap;
 use search::system::SearchStop;
 use search::words::{SliceInterner, growth_of, map_growth};
@@ -37,6 +37,9 @@ const CRASHED: LocalId = LocalId(u32::MAX);
 
 /// The number of new steps between two checks of time and memory.
 const STEPS_PER_BUDGET_CHECK: usize = 64;
+
+/// Adding this many local steps to their table takes about as long as a transition.
+const STEPS_PER_TRANSITION: usize = 2;
 
 /// A local state of a node, and what the search knows about it.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -136,6 +139,8 @@ pub(super) struct StepTable {
     pub has_huge_step: bool,
     /// The known steps, in the order in which they became known.
     pub known: Vec<StepId>,
+    /// For each node, whether one of its known steps sends a message.
+    pub has_sent: Vec<bool>,
 }
 
 /// The local steps of a program, which are evaluated on demand.
@@ -170,12 +175,15 @@ impl<'p> Steps<'p> {
         let is_additive = is_additive(program);
         plant_bug!(mutation, ReductionBug::DeadInBatch, is_additive = true);
 
-        let mut table = StepTable::default();
+        let mut table =
+            StepTable { has_sent: vec![false; program.nodes.len()], ..StepTable::default() };
         // The first list gets the number of `List::EMPTY`.
         table.lists.intern(&[]);
+        let mut system = AsynchronousSystem::new(program, budget, &CopyCounting::default());
+        system.steps.set_windows(&options.windows);
         Steps {
             program,
-            system: AsynchronousSystem::new(program, budget, &CopyCounting::default()),
+            system,
             table,
             budget: budget.clone(),
             mutation,
@@ -199,7 +207,11 @@ impl<'p> Steps<'p> {
     }
 
     pub(super) fn treatment(&self, fact: FactId) -> RelationTreatment {
-        self.treatments[self.fact(fact).relation]
+        self.treatment_of(self.fact(fact).relation)
+    }
+
+    pub(super) fn treatment_of(&self, relation: RelationId) -> RelationTreatment {
+        self.treatments[relation]
     }
 }
 
@@ -335,9 +347,9 @@ impl Steps<'_> {
         Ok(id)
     }
 
-    /// The number of steps that have been computed.
-    pub(super) fn count(&self) -> usize {
-        self.table.steps.len()
+    /// The work of computing all steps so far, in transitions.
+    pub(super) fn evaluation_work(&self) -> usize {
+        self.system.steps.charged_work() + self.table.steps.len() / STEPS_PER_TRANSITION
     }
 
     pub(super) fn idle_step(&mut self, local: LocalRef) -> Result<StepId, SearchStop> {
@@ -363,7 +375,7 @@ impl Steps<'_> {
 
     /// Makes a step known.
     pub(super) fn learn(&mut self, id: StepId) {
-        let StepTable { steps, locals, known, .. } = &mut self.table;
+        let StepTable { steps, locals, known, has_sent, .. } = &mut self.table;
         let step = &mut steps[id];
         if step.is_known {
             return;
@@ -371,6 +383,7 @@ impl Steps<'_> {
 
         step.is_known = true;
         known.push(id);
+        has_sent[locals[step.from].node] |= !step.effect.sent.is_empty();
         locals[step.from].known_steps.push(id);
         let has_no_height_yet = locals[step.effect.to].height == 0;
         if has_no_height_yet {
@@ -440,6 +453,13 @@ impl Steps<'_> {
     pub(crate) fn is_no_op(&self, step: StepId) -> bool {
         let step = &self[step];
         !step.changes_local_state() && step.effect.sent.is_empty() && !step.effect.touches_timers()
+    }
+
+    /// Returns whether further idle steps in a local state make no difference to a run.
+    pub(super) fn can_idle_freely(&mut self, local: LocalRef) -> Result<bool, SearchStop> {
+        let idle = self.idle_step(local)?;
+        let LocalEffect { recorded, violated, .. } = self[idle].effect;
+        Ok(self.is_no_op(idle) && recorded.is_none() && violated.is_empty())
     }
 
     /// See [`FAILURE`].

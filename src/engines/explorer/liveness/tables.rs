@@ -16,11 +16,13 @@ use super::counters::CounterSet;
 use super::cycles::CycleAnalysis;
 use super::dead::DeadGuesses;
 use super::ids::{ConfigurationId, List, LocalRef, MessageId, RelationSubset, StepId};
+use super::messages::{IncomingChannel, Mail};
 use super::monotonicity::needs_every_snapshot;
 use super::partial_order::{self, Commutation};
 use super::repetition::unordered_messages;
 use super::steps::Steps;
 use super::transitions::Transition;
+use crate::driver::has_evaluated_too_much;
 use crate::reduction::Reductions;
 use crate::reduction::renaming::Renaming;
 use bytemuck::{Pod, cast};
@@ -71,6 +73,8 @@ pub(super) enum TableQuery {
     AvailableMessages { configuration: ConfigurationId, withheld: Option<MessageId> },
     /// The union of two sets.
     Union(List<MessageId>, List<MessageId>),
+    /// The mail that does not travel on one channel.
+    WithoutChannel { mail: Mail, to: NodeId, channel: IncomingChannel },
 
     /// Whether a node has to take a step that others notice before it can enter a loop.
     MustMove { configuration: ConfigurationId },
@@ -107,7 +111,8 @@ impl TableQuery {
             | Self::InputsTaken { .. }
             | Self::HistoryAfter { .. }
             | Self::AvailableMessages { .. }
-            | Self::Union(..) => false,
+            | Self::Union(..)
+            | Self::WithoutChannel { .. } => false,
             Self::MustMove { .. }
             | Self::RestPoints { .. }
             | Self::CertainlySent { .. }
@@ -140,6 +145,8 @@ pub(super) struct ConfigurationCache {
     pub newly_lasting: Option<RelationId>,
     /// A relation that has left [`SearchMemory::repeated_relations`] since the last start.
     pub newly_counted: Option<RelationId>,
+    /// A relation with so many [premature](super::premature) messages that they should wait.
+    pub piling_up: Option<RelationId>,
 }
 
 /// What the search keeps when it starts over, in addition to the steps.
@@ -148,6 +155,8 @@ pub(super) struct SearchMemory {
     pub precision: Precision,
     /// See [`super::superseded`].
     pub orders_lasting: bool,
+    /// Whether [premature](super::premature) messages wait. Until they pile up, they do not.
+    pub postpones: bool,
     /// Whether partial-order reduction is off, usually because it has saved too few states.
     pub takes_all_moves: bool,
     /// The symmetric images of the first this many known steps are known too.
@@ -195,8 +204,10 @@ pub(super) struct FairTables<'p> {
     /// and take no batches.
     pub is_warming_up: bool,
     /// Beyond this value of [`SearchMemory::work`], computations end with [`Bound::Transitions`].
-    /// What they have memoized stays valid, so a caller can lower the limit to get a pause.
+    /// What they have memoized stays valid, so they can be repeated with a higher limit.
     pub max_work: usize,
+    /// The same for [`Self::total_work`], at which the search lets other jobs work.
+    pub pause_at: usize,
 }
 
 impl std::ops::Index<ConfigurationId> for FairTables<'_> {
@@ -236,6 +247,7 @@ impl<'p> FairTables<'p> {
             tests_every_snapshot,
             is_warming_up: false,
             max_work: usize::MAX,
+            pause_at: usize::MAX,
         }
     }
 
@@ -264,9 +276,24 @@ impl<'p> FairTables<'p> {
         Ok(())
     }
 
-    /// Fails if the work has exceeded [`Self::max_work`].
+    /// The work on the tables, including the evaluation of local steps.
+    pub(super) fn total_work(&self) -> usize {
+        self.learned.work + self.steps.evaluation_work()
+    }
+
+    /// Fails if the work has exceeded the budget, [`Self::max_work`] or [`Self::pause_at`].
     pub(super) fn check_work(&self) -> Result<(), SearchStop> {
-        if self.learned.work > self.max_work { Err(Bound::Transitions.into()) } else { Ok(()) }
+        if self.learned.work > self.max_work
+            || has_evaluated_too_much(self.steps.evaluation_work(), &self.steps.budget)
+        {
+            return Err(Bound::Transitions.into());
+        }
+        self.check_pause()
+    }
+
+    /// Fails if the work has exceeded [`Self::pause_at`].
+    pub(super) fn check_pause(&self) -> Result<(), SearchStop> {
+        if self.total_work() > self.pause_at { Err(Bound::Transitions.into()) } else { Ok(()) }
     }
 
     /// The number of questions about the future that were computed since
@@ -364,6 +391,9 @@ impl<'p> FairTables<'p> {
                 self.available_messages(configuration, withheld).0
             }
             TableQuery::Union(left, right) => self.steps.union(left, right).0,
+            TableQuery::WithoutChannel { mail, to, channel } => {
+                self.steps.without_channel(mail, to, channel).0
+            }
 
             TableQuery::MustMove { configuration } => self.must_move(configuration)?.into(),
             TableQuery::RestPoints { configuration } => self.rest_points(configuration)?.0,

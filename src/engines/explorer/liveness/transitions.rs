@@ -149,6 +149,7 @@ impl FairTables<'_> {
                 copies.push(copy);
             }
         }
+        self.remove_postponed(local, &mut copies)?;
         let takes_batches = !self.steps.is_serial(local) && !self.is_warming_up;
         let batches = if takes_batches { self.batches(from, &copies)? } else { Vec::new() };
 
@@ -159,6 +160,7 @@ impl FairTables<'_> {
             }
             let step = self.steps.receiving_step(local, copy.message)?;
             self.add_transition(from, step, &[copy])?;
+            self.add_premature_staging(from, copy)?;
         }
 
         for batch in batches {
@@ -250,13 +252,14 @@ impl FairTables<'_> {
     }
 
     /// Adds the transition in which a step takes `copies` from the buffer.
-    fn add_transition(
+    pub(super) fn add_transition(
         &mut self,
         from: ConfigurationId,
         step_id: StepId,
         copies: &[MessageCopy],
     ) -> Result<(), SearchStop> {
         self.count_work()?;
+        self.check_pause()?;
         let Some(lasting) = self.lasting_after(from, copies)? else { return Ok(()) };
         if !self.steps[step_id].is_known {
             self.test_idempotence(step_id)?;

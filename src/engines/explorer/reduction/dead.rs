@@ -322,6 +322,7 @@ impl DeadMessages {
             return Ok(status);
         }
 
+        steps.charge(message.node, message.local, 1);
         self.evaluations += 1;
         if self.evaluations.is_multiple_of(EVALUATIONS_BETWEEN_CHECKS) {
             self.budget.check()?;

@@ -108,18 +108,74 @@ pub enum ReductionBug {
     OutcomeImages,
     /// Outcomes count as real without a replay although messages are lasting.
     Unreplayed,
-    /// Facts expire although a view of them can fail.
-    ExpiryHidesErrors,
-    /// Facts expire although a rule without a guard sends them.
-    ExpirySent,
-    /// Facts expire although a rule reads them for two keys.
-    ExpiryJoined,
-    /// Facts expire although a property sees them.
-    ExpiryObserved,
-    /// A restart forgets that durable facts have expired.
-    ExpiryVolatile,
-    /// Nothing checks whether the key of an expired fact comes back.
-    ExpiryUnchecked,
+    /// A relation has a window although a view of it can fail.
+    WindowHidesErrors,
+    /// A relation has a window although a rule without a guard sends it.
+    WindowSent,
+    /// A relation has a window although a rule reads it for two keys.
+    WindowJoined,
+    /// A relation has a window although a property sees it.
+    WindowObserved,
+    /// An output has a window.
+    WindowOutputs,
+    /// A table has a window although one step can break its key.
+    WindowTableKey,
+    /// A relation counts as a counter although an arrival can add to it.
+    WindowDerivedCounter,
+    /// A copy of an earlier value of a counter counts as a guard.
+    WindowStaleGuard,
+    /// A guard ignores what is added to the counter.
+    WindowUnshifted,
+    /// Every comparison with a counter counts as an equation.
+    WindowCompared,
+    /// A guard may read the counter of another group.
+    WindowAnyGroup,
+    /// A counter that falls does not refute its window.
+    WindowFalls,
+    /// A counter that jumps does not refute its window.
+    WindowJumps,
+    /// A restart refutes no window.
+    WindowRestarts,
+    /// Premature facts that change by themselves do not refute their window.
+    WindowUnstable,
+    /// A message is postponed although given events write its key too.
+    WindowGivenFacts,
+    /// A message is postponed although it holds up an ordered channel.
+    WindowOrdered,
+    /// A message is postponed although storing it reads other state.
+    WindowContext,
+    /// A message is postponed although storing it reads the value of the counter.
+    WindowReadsCounter,
+    /// A message is postponed although its key changes without any message.
+    WindowSpontaneous,
+    /// A message is postponed although it can arrive in a batch.
+    PrematureBatches,
+    /// A postponed message needs a step of its own, and so can miss the opening of its window.
+    PrematureMissesWindow,
+    /// A postponed message keeps its node from coming to rest.
+    PrematureNeverRests,
+    /// A loop has to receive a postponed message that it resends.
+    PrematureMustArrive,
+    /// A premature message is dropped as dead before it is staged.
+    PrematureDead,
+    /// A message counts as held up by a withheld one although it is on another channel.
+    EagerBlocksAll,
+    /// A node counts as inert although a loop can send to it.
+    InertWithMail,
+    /// Inert nodes in lockstep take only their first rest points.
+    InertOnce,
+    /// One run decides a goal although the instance is not known to be confluent.
+    OneRunDiffluent,
+    /// One run decides a goal that reads a kept relation which is no output.
+    OneRunUncompared,
+    /// One run decides a goal that reads an output which is not kept.
+    OneRunUnkept,
+    /// One run decides a goal that reads events, tables or history.
+    OneRunEvents,
+    /// One run decides an invariant that negates an output.
+    OneRunNegated,
+    /// One run decides an invariant that reads the exact value of a lattice.
+    OneRunExact,
     /// A relation without columns is shared among keys, although it depends on them.
     KeysLeak,
     /// Keys count as independent although a rule joins two of them.

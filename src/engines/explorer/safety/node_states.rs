@@ -7,10 +7,11 @@
 //! merges them into the transitions of the search.
 
 use super::moves::{MoveSummary, MoveTable};
+use crate::driver::has_evaluated_too_much;
 pub(super) use crate::invariants::RUNTIME_ERROR;
 use crate::reduction::dead::{DeadMessages, LocalEdge};
 use crate::reduction::renaming::Renaming;
-use crate::reduction::{ReductionBug, Reductions};
+use crate::reduction::{MIN_PREMATURE_MESSAGES, ReductionBug, Reductions};
 use bytemuck::{Pod, Zeroable, cast_slice};
 use dedalus::plant_bug;
 use dedalus::program::NodeId;
@@ -30,6 +31,7 @@ use stepper::system::asynchronous::adversary::NO_INJECTIONS;
 use stepper::system::asynchronous::parts::{Parts as _, StatePart};
 use stepper::system::asynchronous::{AsynchronousSystem, buffer, local, set_buffer, set_local};
 use stepper::system::local::LocalId;
+use stepper::system::local::windows::Timing;
 use stepper::system::network::EMPTY_BUFFER;
 use stepper::system::network::traffic::Traffic;
 
@@ -149,6 +151,12 @@ pub(super) struct NodeStates<'p> {
     pub budget: Budget,
     /// The number of steps that were tried, plus the number of global snapshots that were tested.
     pub work: usize,
+    /// Beyond this [`Self::total_work`], computations end with [`Bound::Transitions`], so that the
+    /// search can let other jobs work.
+    pub pause_at: usize,
+    /// Whether to leave the program to the liveness search if premature messages pile up, because
+    /// only that can postpone them.
+    pub avoids_premature: bool,
 
     /// Interns sets of snapshots, sets of goals, and what steps send. List 0 is empty.
     pub lists: SliceInterner,
@@ -191,6 +199,8 @@ impl<'p> NodeStates<'p> {
             reductions,
             budget: budget.clone(),
             work: 0,
+            pause_at: usize::MAX,
+            avoids_premature: false,
             lists,
             ids: FxHashMap::default(),
             entries: Vec::new(),
@@ -234,20 +244,24 @@ impl<'p> NodeStates<'p> {
             + growth_of(&self.moves.last_steps)
     }
 
-    pub(super) fn check_limits(&self) -> Result<(), Bound> {
-        self.check_limits_with(0)
+    /// The work on the tables, including the evaluation of local steps.
+    pub(super) fn total_work(&self) -> usize {
+        self.work + self.system.steps.charged_work()
     }
 
-    /// Checks the limits, counting `pending_work` that has not been added to [`Self::work`] yet.
+    /// Checks the limits, and whether it is time for a pause.
     ///
     /// The limits on states and transitions apply here too, because an unreduced search would have
     /// at least a state for each node state of a node, and about a transition for each unit of
     /// work.
-    pub(super) fn check_limits_with(&self, pending_work: usize) -> Result<(), Bound> {
+    pub(super) fn check_limits(&self) -> Result<(), Bound> {
         if self.entries.len() > self.budget.max_states.saturating_mul(self.system.nodes()) {
             return Err(Bound::States);
         }
-        if self.work + pending_work > self.budget.max_transitions {
+        if self.work > self.budget.max_transitions
+            || has_evaluated_too_much(self.system.steps.charged_work(), &self.budget)
+            || self.total_work() > self.pause_at
+        {
             return Err(Bound::Transitions);
         }
         self.budget.check_growth(self.growth())
@@ -409,9 +423,11 @@ impl<'p> NodeStates<'p> {
         let mut next = Vec::new();
         let mut sent = Vec::new();
         for (index, &choice) in choices.iter().enumerate() {
-            if (index + 1).is_multiple_of(WORK_BETWEEN_CHECKS) {
-                self.check_limits_with(index)?;
+            if (index + 1).is_multiple_of(WORK_BETWEEN_CHECKS) || self.total_work() > self.pause_at
+            {
+                self.check_limits()?;
             }
+            self.work += 1;
             // A delivery without effect is covered by the idle step, which leaves more messages in
             // flight and can have the same faults.
             if !self.system.is_ordered() && self.system.is_like_idle(&isolated, choice) {
@@ -443,7 +459,6 @@ impl<'p> NodeStates<'p> {
             self.steps.push(NodeStep { from, to, snapshot, sent, choice: index as u32, kind });
         }
 
-        self.work += choices.len();
         self.system.steps.charge(node, before.local, choices.len());
         self.entries[from].violated = self.intern_set(violated);
         self.entries[from].steps = Some(number(first_step)..number(self.steps.len()));
@@ -533,6 +548,13 @@ impl<'p> NodeStates<'p> {
             && self.system.traffic().max_finite_count(buffer) > MAX_ORDERED_COPIES
         {
             return Err(SearchStop::NeedsFallback("an ordered channel keeps growing"));
+        }
+        if self.avoids_premature && self.system.program.is_serial(node) {
+            let mut messages = self.system.traffic().facts(buffer);
+            messages.retain(|&fact| self.system.steps.timing(node, local, fact) == Timing::Later);
+            if messages.len() >= MIN_PREMATURE_MESSAGES {
+                return Err(SearchStop::NeedsFallback("premature messages pile up"));
+            }
         }
         Ok(buffer)
     }

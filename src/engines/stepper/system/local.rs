@@ -6,12 +6,11 @@
 //!
 //! Nodes interact only through messages, so there are far fewer local steps than global
 //! transitions. Most are needed many times, which is why their results are cached.
-//!
-//! Other crates see only [`LocalId`] and [`ObservedRelations`].
 
 mod observation;
 mod outputs;
 mod states;
+pub mod windows;
 
 pub use observation::ObservedRelations;
 pub use observation::{EMPTY_SNAPSHOT, UNDEFINED_SNAPSHOT};
@@ -21,7 +20,7 @@ use super::cache::DirectMappedCache;
 use super::network::{AddressedFact, EMPTY_INBOX};
 use crate::eval::dataflow::Dataflow;
 use crate::eval::store::{EMPTY_SET, FactId, SetId};
-use dedalus::program::{Fact, NodeId, Program, RelationId, RuleId, Value};
+use dedalus::program::{Fact, NodeId, Program, RelationId, RuleId, Value, When};
 use outputs::OutputTables;
 use search::checkpoint::{CheckpointReader, CheckpointWriter};
 use search::system::TransitionError;
@@ -30,6 +29,8 @@ use semantics::budget::Budget;
 use semantics::eval::RuntimeError;
 use states::LocalStateTable;
 use std::io;
+use std::sync::Arc;
+use windows::{Window, WindowStatus};
 
 dedalus::define_id! {
     /// Identifies a local state. Each node has its own numbering.
@@ -39,7 +40,7 @@ dedalus::define_id! {
 /// The value of [`LocalTransition::sent`] for a step that sends nothing.
 pub const NOTHING_SENT: u32 = EMPTY_SET.0;
 
-/// Evaluating a step with this many rules and carried facts takes about as long as a transition.
+/// Evaluating a step with this many rules and facts takes about as long as a transition.
 const SIZE_PER_TRANSITION: usize = 128;
 
 /// What determines a local step.
@@ -73,6 +74,8 @@ pub struct LocalTransition {
 pub struct LocalSteps {
     evaluator: Dataflow,
     rule_count: usize,
+    /// For each node, the number of its static facts.
+    static_counts: Vec<usize>,
     /// The relations with a `never` property that is checked in the steps of single nodes.
     forbidden: Vec<RelationId>,
     /// For each [carried relation](Dataflow::carried_relations), whether it survives a restart.
@@ -82,6 +85,9 @@ pub struct LocalSteps {
     /// The timers that a node might try to set at another node, which is a runtime error. Each
     /// comes with the rule to blame.
     misplaced_timers: Vec<(RelationId, RuleId)>,
+    /// Empty unless a search has [set](Self::set_windows) them.
+    windows: Arc<[Window]>,
+    window_statuses: Vec<WindowStatus>,
 
     /// Indexed by node.
     states: Vec<LocalStateTable>,
@@ -114,13 +120,21 @@ impl LocalSteps {
         let misplaced = |&timer: &RelationId| Some((timer, program.misplacing_rule(timer)?));
         let misplaced_timers = program.environment.timers.iter().filter_map(misplaced).collect();
 
+        let mut static_counts = vec![0; program.nodes.len()];
+        for given in program.facts.iter().filter(|given| given.when == When::Always) {
+            static_counts[given.node] += 1;
+        }
+
         LocalSteps {
             evaluator,
             rule_count: program.rules.len(),
+            static_counts,
             forbidden: program.never_relations().filter(is_local).collect(),
             is_durable,
             observation: ObservedRelations::for_program(program).unwrap_or_default(),
             misplaced_timers,
+            windows: Arc::default(),
+            window_statuses: Vec::new(),
             states,
             observed_sets: ListInterner::default(),
             output_tables: OutputTables::new(program),
@@ -190,6 +204,9 @@ impl LocalSteps {
             violates_invariant: self.forbidden.iter().any(|&it| step.extent(it) != EMPTY_SET),
             ..LocalTransition::default()
         };
+        if !self.windows.is_empty() {
+            transition.next = self.apply_windows(node, local, transition.next);
+        }
         if !self.misplaced_timers.is_empty() {
             self.check_timers(node, transition.sent)?;
         }
@@ -225,7 +242,7 @@ impl LocalSteps {
         let table = &self.states[node];
         self.arriving.clear();
         self.arriving.extend_from_slice(delivered);
-        table.append_events(local, &mut self.arriving);
+        self.arriving.extend(table.events(local));
         self.evaluator.step_on_sets(node, table.carried(local), &self.arriving)?;
 
         let step = self.evaluator.latest(node);
@@ -289,7 +306,7 @@ impl LocalSteps {
     /// Notes that a search takes `count` steps from a local state for the first time.
     pub fn charge(&mut self, node: NodeId, local: LocalId, count: usize) {
         let facts: usize = self.carried(node, local).iter().map(|&set| self.set(set).len()).sum();
-        self.charged_size += count * (self.rule_count + facts);
+        self.charged_size += count * (self.rule_count + self.static_counts[node] + facts);
     }
 
     /// What the [charged](Self::charge) steps have cost, in transitions. Unlike [`Self::work`],
@@ -323,7 +340,7 @@ impl LocalSteps {
         for table in &self.states {
             table.save(writer)?;
         }
-        writer.put(&(&self.observed_sets, self.charged_size))
+        writer.put(&(&self.observed_sets, self.charged_size, &self.window_statuses))
     }
 
     /// Restores what [`Self::save`] wrote. `self` must be new, and belong to the same program.
@@ -340,7 +357,7 @@ impl LocalSteps {
         for table in &mut self.states {
             table.restore(reader)?;
         }
-        (self.observed_sets, self.charged_size) = reader.get()?;
+        (self.observed_sets, self.charged_size, self.window_statuses) = reader.get()?;
         Ok(())
     }
 }

@@ -125,13 +125,14 @@ impl HoldingGoals<'_> {
         depth: Depth,
     ) -> Subject<'s> {
         let HoldingGoals { reductions, transitions, budget, .. } = *self;
-        let prober = Prober { program, reductions, transitions, budget };
+        let prober = Prober { program, reductions, transitions, is_confluent: false, budget };
         Subject { sources: &self.model.sources, program, analysis, prober, depth }
     }
 
     fn of_own_instance(&self, goals: &Goals, known: &Evidence) -> GoalCoverage {
         let AnalyzedProgram { program, analysis, .. } = self.model;
-        let subject = self.subject(program, analysis, Depth::Runs);
+        let mut subject = self.subject(program, analysis, Depth::Runs);
+        subject.prober.is_confluent = known.rests_on_one_run();
         let mut coverage = subject.coverage(goals, Some(known), &mut MetAntecedents::new());
 
         // A goal about recovery waits for a check with faults. That is fine beside other goals.

@@ -129,7 +129,9 @@ pub fn examine<'p>(
 ) -> Vacuity<'p> {
     let CheckCase { program, answer, .. } = *case;
     let statistics = &answer.known.statistics;
-    let prober = Prober { program, reductions, transitions: statistics.transitions, budget };
+    let is_confluent = answer.known.rests_on_one_run();
+    let prober =
+        Prober { program, reductions, transitions: statistics.transitions, is_confluent, budget };
     let mut vacuity = Vacuity::default();
     for property in unreached(program, answer) {
         if let Some(dead) = dead_rules::root_cause(program, &prober, property.relation) {
@@ -191,7 +193,7 @@ impl<'p> Vacuity<'p> {
         let programs = variant_programs(case);
         let transitions = prober.transitions.min(SMALL_SEARCH / 4);
         let variants: Vec<Prober<'_>> =
-            programs.iter().map(|program| Prober { program, transitions, ..*prober }).collect();
+            programs.iter().map(|program| prober.for_variant(program, transitions)).collect();
 
         self.dead.retain(|dead| !is_allowed_to_be_dead(case, dead.rule));
         for variant in &variants {

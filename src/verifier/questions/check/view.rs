@@ -311,6 +311,9 @@ fn describe_status(case: &CheckCase<'_>, goal: Goal) -> String {
             _ => "open".to_string(),
         },
         GoalStatus::Holds(HoldsBy::Explored) => holds.to_string(),
+        GoalStatus::Holds(HoldsBy::Confluence) => {
+            format!("{holds}, because it reads only the outcome, and holds in one replayed run")
+        }
         GoalStatus::Holds(HoldsBy::Theorem(theorem)) if theorem.is_proof() => {
             format!("{holds} ({})", theorem.basis())
         }
@@ -431,8 +434,11 @@ fn basis_rows(case: &CheckCase<'_>) -> Vec<LabeledRow> {
             format!("{basis}: a replayed run proves each property{each}")
         }
         Basis::Explored => format!("explored: exhaustive search, for {}", explored_inputs(case)),
+        Basis::Runs if answer.verdict.all_goals_hold() => {
+            "runs: all fair runs have one outcome, and a replayed run shows what it is".to_string()
+        }
         Basis::Runs if answer.witness.is_none() && answer.violations.is_empty() => {
-            "runs: a search has covered all runs for the violated property, but not for the others"
+            "runs: all runs are covered for the violated property, but not for the others"
                 .to_string()
         }
         Basis::Runs => {

@@ -207,7 +207,8 @@ fn judge_this_instance(problem: &Problem<'_>, known: &Evidence, budget: &Budget)
     let has_example_for_each_goal =
         !known.examples.is_empty() && known.examples.len() == problem.goals.count();
     let rests_on_examples = has_example_for_each_goal && !has_complete_search(known);
-    let basis = if rests_on_examples { Basis::Runs } else { Basis::Explored };
+    let rests_on_one_run = known.rests_on_one_run() && !has_complete_search(known);
+    let basis = if rests_on_examples || rests_on_one_run { Basis::Runs } else { Basis::Explored };
     Judgment::positive(problem, Scope::ThisInstance, basis)
 }
 

@@ -8,11 +8,13 @@ use dedalus::program::{Program, RelationId};
 use explorer::driver::{Driver, ResumableSearch as _, SearchEnd, Storage};
 use explorer::liveness::{ComparedOutcomes, FAILURE, FairFindings, FairSearch, FairSearchOptions};
 use semantics::mechanism::Mechanism;
+use stepper::system::local::windows::Window;
 
 /// Starts the search for a task, or returns `None` if it is switched off or does not support the
 /// program.
 pub(super) fn start<'d>(
     task: &Task<'d>,
+    windows: &[Window],
     storage: &mut Storage<'_>,
 ) -> Option<Driver<FairSearch<'d>>> {
     if !task.options.reductions.uses(Mechanism::Tables) {
@@ -29,6 +31,7 @@ pub(super) fn start<'d>(
         wanted: task.wanted_run.clone(),
         is_large: task.options.is_large,
         repeats_messages: task.algorithm == Algorithm::Repeating,
+        windows: windows.to_vec(),
     };
     let search = FairSearch::new(program, &task.budget.search_share(), options.clone())?;
     let checkpoint_identity = (program, options);

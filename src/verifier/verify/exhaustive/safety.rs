@@ -1,9 +1,8 @@
 //! Starts the safety search ([`explorer::safety`]), and turns its result into evidence.
 
 use crate::knowledge::{Evidence, KnownStatus, StopReason};
-use crate::simplify::expiry::with_expiring_facts;
 use crate::statistics::SearchStatistics;
-use crate::task::{ProgramArena, Task};
+use crate::task::Task;
 use dedalus::program::{Feature, Program};
 use dedalus::schedule::Schedule;
 use explorer::driver::{Driver, ResumableSearch as _, SearchEnd, Storage};
@@ -11,24 +10,19 @@ use explorer::safety::SafetySearch;
 use search::system::SearchStop;
 use semantics::budget::{Bound, Budget};
 use semantics::violation::violating_part;
+use stepper::system::local::windows::Window;
 use witness::unblock::deliver_blocking_messages;
 
 /// Starts the search for a task, which must be [about safety](Task::is_about_safety).
 pub(super) fn start<'d>(
     task: &Task<'d>,
-    programs: &'d ProgramArena,
+    windows: &[Window],
     storage: &mut Storage<'_>,
 ) -> Driver<SafetySearch<'d>> {
-    let expiring = with_expiring_facts(task.program, task.options.reductions);
-    let program = expiring.map_or(task.program, |program| programs.alloc(program));
-    let search = SafetySearch::new(program, &task.budget.search_share(), task.options.reductions);
-    let checkpoint_identity = (task.program, task.options);
-    Driver::new(search, &checkpoint_identity, storage)
-}
-
-/// Returns whether a search drops [expired facts](crate::simplify::expiry).
-pub(super) fn has_expiring_facts(task: &Task<'_>, search: &SafetySearch<'_>) -> bool {
-    !std::ptr::eq(task.program, search.program())
+    let Task { program, options, budget, .. } = task;
+    let search = SafetySearch::new(program, &budget.search_share(), options.reductions);
+    let checkpoint_identity = (program, options, windows);
+    Driver::new(search.with_windows(windows), &checkpoint_identity, storage)
 }
 
 pub(super) fn statistics(search: &SafetySearch<'_>) -> SearchStatistics {
@@ -55,7 +49,7 @@ pub(super) fn evidence(
     let mut evidence =
         Evidence { statistics, stop_reason: StopReason::from_end(end), ..Evidence::open(program) };
 
-    let may_be_spurious = program.has(Feature::Fifo) || has_expiring_facts(task, &search);
+    let may_be_spurious = program.has(Feature::Fifo);
     for (index, property) in program.properties.iter().enumerate() {
         match find_run(&mut search, Some(index), program, budget) {
             Ok(Some(run)) if may_be_spurious => {
@@ -88,7 +82,7 @@ pub(super) fn evidence(
     }
 
     if evidence.is_too_large() && !evidence.has_violation() {
-        evidence.profile = search.profile().map(|profile| Box::new(profile.within(program)));
+        evidence.profile = search.profile().map(Box::new);
     }
     Ok(evidence)
 }

@@ -12,6 +12,7 @@
 //!   them, and each of its rules says which features it supports.
 
 use super::OWN_BUDGET;
+use super::one_run::following_goals;
 use super::theorem::apply_theorem;
 use crate::knowledge::{Evidence, HoldsBy, KnownStatus};
 use crate::plan::job::{Job, JobReport, JobRequest, JobResult, Resources};
@@ -58,6 +59,9 @@ pub(super) const PROOF_FOR_CERTIFICATE: JobKind = JobKind {
     create: |_| Box::new(CertificateProofJob),
     ..SHORT_PROOF
 };
+
+/// While a search is still small, all rules of an attempt together get this many times its share.
+const TOTAL_PER_SHARE: u64 = 2;
 
 /// Works before the theorem, which still answers if this job returns nothing.
 struct CertificateProofJob;
@@ -159,7 +163,12 @@ impl ProofJob {
         // If the search has already answered, a more general answer is worth as much work again.
         let is_answered = request.should_generalize();
         let work = if is_answered { known.statistics.transitions } else { request.work };
-        self.full_limits.beside_search(work as u64)
+        let mut limits = self.full_limits.beside_search(work as u64);
+        if !request.clock.has_ended && request.clock.work < LARGE_SEARCH {
+            // Some rules have a generous minimum, which would delay a search that is about to end.
+            limits.total = TOTAL_PER_SHARE * work as u64;
+        }
+        limits
     }
 }
 
@@ -185,7 +194,13 @@ impl Job<'_> for ProofJob {
     fn advance(&mut self, request: &JobRequest<'_, '_>, _: &mut Resources<'_>) -> JobReport {
         let purpose = Purpose::of(request);
         let limits = self.limits(request, purpose);
-        let mut evidence = call_prover(request, &purpose.goals(request), limits);
+        let mut goals = purpose.goals(request);
+        if goals.outcome && !limits.guesses {
+            // One run will decide these if confluence is proved.
+            let following = following_goals(request).properties;
+            goals.properties.retain(|index| !following.contains(index));
+        }
+        let mut evidence = call_prover(request, &goals, limits);
 
         let counts = match purpose {
             Purpose::AllInstances => true,
@@ -209,9 +224,12 @@ fn saves_a_search(evidence: &Evidence, request: &JobRequest<'_, '_>) -> bool {
     let (fair, invariants): (Vec<Goal>, Vec<Goal>) =
         request.open_goals().iter().partition(is_about_fair_runs);
 
-    let are_proved = |goals: &[Goal]| {
-        !goals.is_empty() && goals.iter().all(|&goal| evidence.status(goal).holds())
+    let following = following_goals(request);
+    let is_proved = |&goal: &Goal| {
+        let follows = evidence.outcome.holds() && following.iter().any(|other| other == goal);
+        follows || evidence.status(goal).holds()
     };
+    let are_proved = |goals: &[Goal]| !goals.is_empty() && goals.iter().all(is_proved);
     let is_written =
         |goal: &Goal| goal.property().is_some_and(|index| properties[index].promise.is_none());
     are_proved(&fair)

@@ -9,6 +9,8 @@ use dedalus::schedule::Schedule;
 pub enum HoldsBy {
     /// A search covered all runs of the instance.
     Explored,
+    /// The instance is confluent, the goal depends only on its outcome, and one run has shown it.
+    Confluence,
     /// A theorem covers all instances, by the form of the rules or by a proof.
     Theorem(Theorem),
 }
@@ -106,7 +108,7 @@ impl<C: RefutingRuns> KnownStatus<C> {
         use KnownStatus::{Fails, Holds, Open};
         *self = match (std::mem::take(self), other) {
             (Open, status) | (status, Open) => status,
-            (Holds(HoldsBy::Explored), Holds(new)) => Holds(new),
+            (Holds(HoldsBy::Explored | HoldsBy::Confluence), Holds(new)) => Holds(new),
             (Holds(theorem), Holds(_)) => Holds(theorem),
             (Fails(old), Fails(new)) if new.length() < old.length() => Fails(new),
             (Fails(old), Fails(_)) => Fails(old),
@@ -114,6 +116,7 @@ impl<C: RefutingRuns> KnownStatus<C> {
                 let contradicted = match reason {
                     HoldsBy::Theorem(theorem) => theorem.name(),
                     HoldsBy::Explored => "a search".to_string(),
+                    HoldsBy::Confluence => "another run of a confluent instance".to_string(),
                 };
                 panic!("internal error: a run contradicts {contradicted}")
             }

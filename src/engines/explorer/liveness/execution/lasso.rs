@@ -149,7 +149,7 @@ impl PlanExecution<'_, '_> {
         messages
     }
 
-    /// Delivers the surplus copies that leave their addressee's local state as it is.
+    /// Delivers the surplus copies that are postponed, or leave their addressee's state as it is.
     ///
     /// If `walk` resends a message, fairness only asks that some copy arrives in each round, so the
     /// others may pile up.
@@ -166,13 +166,20 @@ impl PlanExecution<'_, '_> {
             received.extend(self.tables.steps.inbox(step));
         }
 
+        let is_postponed = |&id: &MessageId| {
+            let message = self.message(id);
+            message.is_staged() && self.tables.is_postponed(self.locals[message.to], id)
+        };
+        self.staged.extend(Vec::from_iter(self.in_flight().filter(is_postponed)));
+
         let max_length = self.schedule.len() + MAX_SURPLUS_STEPS;
         loop {
             let mut has_delivered = false;
             for message in self.surplus_messages(configurations) {
                 let node = self.message(message).to;
                 let step = self.tables.steps.receiving_step(self.locals[node], message)?;
-                let is_harmless = !self.tables.steps[step].changes_local_state();
+                let is_harmless = !self.tables.steps[step].changes_local_state()
+                    || self.tables.is_postponed(self.locals[node], message);
                 let may_stay = resent.contains(&message)
                     && received.contains(&message)
                     && !self.must_not_pile_up(message);

@@ -9,6 +9,11 @@
 //!   will always ignore that message.
 //! - For properties, a loop matters only if it passes a *bad* snapshot, one that contradicts a
 //!   property. Since a stem can end anywhere on its loop, the loop may as well start there.
+//!
+//! A node is *inert* if it only idles in place at each of its rest points, and no cyclic step sends
+//! to it. Its choice then affects nothing but its own output facts. If only outcomes are wanted,
+//! one rest point for each set of these facts is enough. And if the inert nodes alone make more
+//! outcomes than the caller wants, some combinations that have each such set show all facts.
 
 use super::{LoopGraph, LoopOrigin, WantedLoops, state_key};
 use crate::liveness::configurations::Configuration;
@@ -19,7 +24,10 @@ use crate::liveness::rest::RestPoint;
 use crate::liveness::states::GlobalState;
 use crate::liveness::stems::{FETCHED_AT_ONCE, StoredStems, UncoveredState};
 use crate::liveness::tables::{FairTables, TableAccess, TableQuery};
-use rustc_hash::FxHashMap;
+use crate::reduction::ReductionBug;
+use dedalus::plant_bug;
+use dedalus::program::NodeId;
+use rustc_hash::{FxHashMap, FxHashSet};
 use search::system::SearchStop;
 use search::words::number;
 use std::collections::BTreeMap;
@@ -106,9 +114,67 @@ impl<'t, 'p> StartFinder<'t, 'p> {
 
         if self.needs_bad_snapshot {
             self.add_combinations_by_snapshots(stem, &rest_points)
+        } else if let WantedLoops::ForOutcomes { limit } = self.graph.wanted {
+            self.add_combinations_by_outputs(stem, rest_points, limit)
         } else {
             self.add_combinations(stem, &rest_points)
         }
+    }
+
+    /// Adds starts that have all outcomes, or else at least `limit` that show all facts.
+    fn add_combinations_by_outputs(
+        &mut self,
+        stem: &Stem,
+        mut rest_points: Vec<List<RestPoint>>,
+        limit: usize,
+    ) -> Result<(), SearchStop> {
+        // These inert nodes take their first rest points together, then their second, and so on.
+        let mut in_lockstep = Vec::new();
+        let mut outcome_count: usize = 1;
+        for (node, of_node) in NodeId::enumerate(&mut rest_points) {
+            let Some(distinct) = self.distinct_if_inert(node, *of_node) else { continue };
+            *of_node = self.tables.steps.intern(&distinct);
+            if outcome_count >= limit && distinct.len() > 1 {
+                in_lockstep.push((node, distinct));
+            } else {
+                outcome_count = outcome_count.saturating_mul(distinct.len());
+            }
+        }
+        self.graph.lacks_outcomes |= !in_lockstep.is_empty();
+
+        let rounds = in_lockstep.iter().map(|(_, distinct)| distinct.len()).max().unwrap_or(1);
+        plant_bug!(self.tables.steps.mutation, ReductionBug::InertOnce, rounds = 1);
+        for round in 0..rounds {
+            for (node, distinct) in &in_lockstep {
+                rest_points[*node] = self.tables.steps.intern(&[distinct[round % distinct.len()]]);
+            }
+            self.add_combinations(stem, &rest_points)?;
+        }
+        Ok(())
+    }
+
+    /// If a node is inert, returns the first of its rest points for each set of output facts.
+    fn distinct_if_inert(&self, node: NodeId, all: List<RestPoint>) -> Option<Vec<RestPoint>> {
+        let FairTables { steps, learned, .. } = &*self.tables;
+        let gets_mail = learned.cycles.gets_mail(node) || self.tables.may_get_early_facts(node);
+        plant_bug!(steps.mutation, ReductionBug::InertWithMail, gets_mail = false);
+        if gets_mail || steps.program.is_timely() {
+            return None;
+        }
+
+        let mut seen = FxHashSet::default();
+        let mut distinct = Vec::new();
+        for &point in steps.list(all) {
+            let local = self.tables[point.configuration].local;
+            let &[step] = learned.cycles.steps_around(local) else { return None };
+            if !steps.is_no_op(step) || !steps.inbox(step).is_empty() {
+                return None;
+            }
+            if seen.insert(steps[step].effect.outputs) {
+                distinct.push(point);
+            }
+        }
+        Some(distinct)
     }
 
     /// Adds the same starts as [`Self::add_combinations`]. If many rest points look alike to

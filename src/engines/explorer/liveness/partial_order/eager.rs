@@ -7,11 +7,13 @@
 //! 1. it receives one due message, which is not also lasting, which no
 //!    [cyclic](crate::liveness::cycles) step sends, and which is unordered or goes to a `serial`
 //!    node,
-//! 2. it sends something (silent steps are postponed instead),
-//! 3. its node can neither crash nor restart, and gets no early facts, and
+//! 2. it sends something, or its message is ordered and its node is a [listener](#listeners),
+//! 3. its node can neither crash nor restart, gets no early facts, and has no counter for which
+//!    [premature](crate::liveness::premature) messages wait, and
 //! 4. it [commutes](super::commutation) with each step that its node can take while the message is
-//!    withheld. That includes the steps for messages that have yet to be sent. Nor may it withdraw
-//!    an offer or conflict with dropping dead messages (`has_conflict_outside_diamonds`).
+//!    withheld. That includes the steps for messages that have yet to be sent, unless they would
+//!    queue behind it. Nor may it withdraw an offer or conflict with dropping dead messages
+//!    (`has_conflict_outside_diamonds`).
 //!
 //! A *due* copy is counted and must arrive, whereas a *lasting* message can arrive any number of
 //! times or never. A *cyclic* step is one that a run may take infinitely often, and *early facts*
@@ -38,12 +40,24 @@
 //! its own node because they commute, and past those of others because it needs nothing from them.
 //! None of these steps is a recovery step, which nothing may precede: a node that is recovering has
 //! no transition that receives a message, and by the third condition it does not restart later.
+//!
+//! In a real run, nothing that is sent later on the channel of the message arrives before it: the
+//! node is `serial`, and a copy is lost only when it is sent. A lasting message may overtake it in
+//! the search, but such runs need not be kept.
+//!
+//! # Listeners
+//!
+//! A *listener* is a node none of whose known steps sends a message, such as a follower that
+//! applies a log. Silent steps are postponed until their node sends, so each backlog of a listener
+//! would be a state. With eager steps, it keeps up instead. The argument above does not need the
+//! second condition, so it is harmless if a listener sends later. At other nodes, postponing is
+//! better, because it merges many deliveries into one move.
 
 use super::commutation::Commutation;
 use super::look_ahead::LookAhead;
 use crate::liveness::configurations::Configuration;
-use crate::liveness::ids::{ConfigurationId, List, TransitionId};
-use crate::liveness::messages::Mail;
+use crate::liveness::ids::{ConfigurationId, List, MessageId, TransitionId};
+use crate::liveness::messages::{Mail, MessageInfo};
 use crate::liveness::states::GlobalState;
 use crate::liveness::tables::{FairTables, TableAccess, TableQuery};
 use crate::liveness::transitions::{Transition, TransitionKind};
@@ -51,6 +65,7 @@ use crate::reduction::ReductionBug;
 use dedalus::plant_bug;
 use dedalus::program::NodeId;
 use search::system::SearchStop;
+use semantics::mechanism::Mechanism;
 use stepper::system::asynchronous::adversary::FaultCounts;
 
 impl TableAccess<'_, '_> {
@@ -93,6 +108,10 @@ impl TableAccess<'_, '_> {
         }
 
         let Configuration { local, counters, .. } = self[configuration];
+        if self.may_postpone(local) {
+            return Ok(false);
+        }
+
         let message = self.steps.list(received)[0];
         let available =
             self.ask(TableQuery::AvailableMessages { configuration, withheld: Some(message) })?;
@@ -135,9 +154,19 @@ impl TableAccess<'_, '_> {
             } else {
                 look_ahead.mail_from(self, state, sender)?
             };
+            let mail = self.without_blocked(mail, question.message)?;
             look_ahead.make_available(self, mail)?;
         }
         Ok(true)
+    }
+
+    /// Removes from future mail what a withheld message holds up on its channel.
+    fn without_blocked(&mut self, mail: Mail, withheld: MessageId) -> Result<Mail, SearchStop> {
+        let &MessageInfo { to, channel, .. } = self.steps.message(withheld);
+        match channel {
+            Some(channel) => self.ask(TableQuery::WithoutChannel { mail, to, channel }),
+            None => Ok(mail),
+        }
     }
 
     /// The memoized form of [`FairTables::mail_if_commuting`].
@@ -163,12 +192,17 @@ impl FairTables<'_> {
     fn is_eager_candidate(&self, transition: TransitionId) -> bool {
         let Transition { from, step, received, kind, .. } = self.transition(transition);
         let &[id] = self.steps.list(received) else { return false };
-        if kind != TransitionKind::Visible || self.steps[step].effect.sent.is_empty() {
+        let message = self.steps.message(id);
+        let sends = kind == TransitionKind::Visible && !self.steps[step].effect.sent.is_empty();
+        let shortens_backlog = kind == TransitionKind::Silent
+            && message.channel.is_some()
+            && self.reductions.uses(Mechanism::Listeners)
+            && !self.steps.table.has_sent[message.to];
+        if !sends && !shortens_backlog {
             return false;
         }
 
         let Configuration { local, lasting, .. } = self[from];
-        let message = self.steps.message(id);
         let must_arrive = !message.is_offer() && !self.steps.contains(lasting, id);
         // An endless sequence of eager steps would postpone all other moves forever.
         let recurs = self.learned.cycles.recurs(id);

@@ -100,7 +100,7 @@ impl LookAhead {
 }
 
 impl FairTables<'_> {
-    pub(super) fn may_get_early_facts(&self, node: NodeId) -> bool {
+    pub(crate) fn may_get_early_facts(&self, node: NodeId) -> bool {
         if self.renaming.is_some() {
             // With symmetry, the search may have seen only an image of the node get them.
             self.learned.has_early_facts.contains(&true)

@@ -4,14 +4,14 @@
 use super::{FAILURE, LocalEffect, LocalStateInfo, StepAction, StepInfo, Steps};
 use crate::liveness::counters::CounterSet;
 use crate::liveness::ids::{List, LocalRef, MessageId, NO_SNAPSHOT, SnapshotWord};
-use crate::liveness::messages::MessageSource;
+use crate::liveness::messages::{MessageInfo, MessageSource};
 use bytemuck::cast_slice;
-use dedalus::program::Fact;
+use dedalus::program::{Fact, NodeId};
 use search::system::SearchStop;
 use search::system::TransitionError;
 use semantics::budget::Bound;
 use stepper::eval::store::FactId;
-use stepper::system::local::NOTHING_SENT;
+use stepper::system::local::{LocalId, NOTHING_SENT};
 use stepper::system::network::AddressedFact;
 
 impl Steps<'_> {
@@ -118,20 +118,32 @@ impl Steps<'_> {
 
     fn stage(&mut self, step: &mut StepInfo) -> Result<(), TransitionError> {
         let &LocalStateInfo { node, id, .. } = self.local(step.from);
-        let message = self.message(self.list(step.inbox)[0]);
-        let staged = message.staged_as.expect("internal error: a message that cannot be staged");
+        let MessageInfo { fact, staged_as, can_wait, .. } = *self.message(self.list(step.inbox)[0]);
+        let next = match staged_as {
+            Some(staged) => self.with_staged_fact(node, id, staged)?,
+            None => self.system.steps.with_premature(node, id, fact)?,
+        };
+        if can_wait {
+            self.system.steps.check_stability(node, next, fact)?;
+        }
+        step.effect.to = self.intern_local(node, next);
+        Ok(())
+    }
 
+    fn with_staged_fact(
+        &mut self,
+        node: NodeId,
+        local: LocalId,
+        staged: FactId,
+    ) -> Result<LocalId, Bound> {
         let relation = self.fact(staged).relation;
-        let mut carried = self.system.steps.carried_facts(node, id, relation).to_vec();
+        let mut carried = self.system.steps.carried_facts(node, local, relation).to_vec();
         let added = self.merge_with_carried(staged, &mut carried)?;
         if !carried.contains(&added) {
             carried.push(added);
         }
         carried.sort_unstable();
-
-        let next = self.system.steps.with_carried_facts(node, id, relation, &carried);
-        step.effect.to = self.intern_local(node, next);
-        Ok(())
+        Ok(self.system.steps.with_carried_facts(node, local, relation, &carried))
     }
 
     /// If the last column of `fact` is a lattice, and one of the `carried` facts of its relation

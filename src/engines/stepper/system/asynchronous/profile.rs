@@ -49,18 +49,6 @@ pub struct StateProfile {
     pub unsettled: BTreeMap<(RelationId, usize), usize>,
 }
 
-impl StateProfile {
-    /// Leaves out the relations that a simplification has added to this program.
-    #[must_use]
-    pub fn within(mut self, program: &Program) -> Self {
-        let is_known = |relation: RelationId| relation.index() < program.relations.len();
-        self.relations.retain(|&(relation, _)| is_known(relation));
-        self.growing.retain(|&(relation, _)| is_known(relation));
-        self.unsettled.retain(|&(relation, _), _| is_known(relation));
-        self
-    }
-}
-
 /// A fact at a node or in flight. `route` and `amount` only serve to tell variants apart, so each
 /// search can encode them in its own way.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

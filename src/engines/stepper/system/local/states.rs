@@ -119,14 +119,11 @@ impl LocalStateTable {
         if self.is_booting(local) { clock - self.final_clock() } else { clock }
     }
 
-    /// Appends the events and the boot facts of the next step from a local state.
-    pub(super) fn append_events(&self, local: LocalId, facts: &mut Vec<FactId>) {
-        if self.is_booting(local) {
-            facts.extend_from_slice(&self.boot_facts);
-        }
-        if let Some(events) = self.events.get(&self.step_number(local)) {
-            facts.extend_from_slice(events);
-        }
+    /// Iterates over the boot facts and the events of the next step from a local state.
+    pub(super) fn events(&self, local: LocalId) -> impl Iterator<Item = FactId> {
+        let boot_facts = if self.is_booting(local) { &self.boot_facts[..] } else { &[] };
+        let events = self.events.get(&self.step_number(local)).map_or(&[][..], Vec::as_slice);
+        boot_facts.iter().chain(events).copied()
     }
 
     /// Returns the state after a step that starts in `local` and keeps the sets `carried`.
@@ -201,7 +198,13 @@ impl LocalSteps {
     /// Returns what a restart makes of a local state (semantics §5): the node keeps only durable
     /// facts, and gets its boot facts in the next step.
     pub fn restarted(&mut self, node: NodeId, local: LocalId) -> LocalId {
-        self.states[node].after_restart(local, &self.is_durable)
+        let restarted = self.states[node].after_restart(local, &self.is_durable);
+        self.apply_windows_to_restart(node, local, restarted)
+    }
+
+    /// Returns whether a carried relation is durable.
+    pub(super) fn survives_restart(&self, relation: RelationId) -> bool {
+        self.is_durable[self.position_of(relation)]
     }
 
     /// Returns whether a `serial` node has just restarted, so that it can only take its idle step.
@@ -238,11 +241,35 @@ impl LocalSteps {
 
     /// The facts of one carried relation in a local state, sorted.
     pub fn carried_facts(&self, node: NodeId, local: LocalId, relation: RelationId) -> &[FactId] {
-        self.set(self.carried(node, local)[self.position_of(relation)])
+        self.set(self.carried_set(node, local, relation))
     }
 
-    /// Returns a local state like `local`, in which one carried relation has these sorted facts.
+    /// The same facts, as an interned set.
+    pub(super) fn carried_set(&self, node: NodeId, local: LocalId, relation: RelationId) -> SetId {
+        self.carried(node, local)[self.position_of(relation)]
+    }
+
+    /// The facts of one carried relation that the latest step of a node keeps, sorted.
+    pub(super) fn latest_carried(&self, node: NodeId, relation: RelationId) -> &[FactId] {
+        let set = self.evaluator.latest(node).carried().nth(self.position_of(relation));
+        self.set(set.unwrap_or(EMPTY_SET))
+    }
+
+    /// Returns a local state like `local`, in which one carried relation has those of these sorted
+    /// facts that have not [expired](super::windows).
     pub fn with_carried_facts(
+        &mut self,
+        node: NodeId,
+        local: LocalId,
+        relation: RelationId,
+        facts: &[FactId],
+    ) -> LocalId {
+        let changed = self.replace_carried(node, local, relation, facts);
+        self.apply_windows(node, local, changed)
+    }
+
+    /// Like [`Self::with_carried_facts`], but keeps all facts.
+    pub(super) fn replace_carried(
         &mut self,
         node: NodeId,
         local: LocalId,

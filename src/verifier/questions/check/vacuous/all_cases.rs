@@ -36,14 +36,14 @@ pub(super) fn dead_rules<'p>(
         }
         let read = open.with_valuation(&case.sample.valuation(open));
         let Some((program, _)) = &read.program else { return Vec::new() };
-        let prober = Prober { program, transitions: case.transitions, ..*prober };
+        let prober = prober.for_variant(program, case.transitions);
 
         let mut rules = protocol_rules(program);
         rules.retain(|rule| suspects.iter().any(|suspect| suspect.span == rule.span));
         let (_, mut dead) = find(&prober, &rules, SamplingGoal::FirstHits);
         for program in &variant_programs(&CheckCase { program, ..*check }) {
             let transitions = case.transitions.min(SMALL_SEARCH / 4);
-            dead = not_seen_firing(&Prober { program, transitions, ..prober }, &dead);
+            dead = not_seen_firing(&prober.for_variant(program, transitions), &dead);
         }
 
         suspects.retain(|suspect| dead.iter().any(|dead| dead.rule.span == suspect.span));

@@ -139,7 +139,13 @@ impl ProgramChange<'_> {
 
     fn prober<'p>(&'p self, program: &'p Program) -> Prober<'p> {
         let transitions = self.case.answer.known.statistics.transitions;
-        Prober { program, reductions: self.reductions, transitions, budget: self.budget }
+        Prober {
+            program,
+            reductions: self.reductions,
+            transitions,
+            is_confluent: false,
+            budget: self.budget,
+        }
     }
 }
 

@@ -48,7 +48,7 @@ pub(super) fn excuse(
 
         let transitions = prober.transitions.min(SMALL_SEARCH / 4);
         let sampled =
-            Prober { program, transitions, ..*prober }.sample(&suspects, SamplingGoal::FirstHits);
+            prober.for_variant(program, transitions).sample(&suspects, SamplingGoal::FirstHits);
         for (rule, truth) in suspects.iter().zip(sampled.truths) {
             dead.retain(|it| it.rule.span != rule.span || truth == BodyTruth::Unknown);
         }
