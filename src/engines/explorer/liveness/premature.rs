@@ -28,6 +28,10 @@
 //! the run has the same outcome, violations and errors. If the idle step does nothing, an ordinary
 //! delivery does the same as staging.
 //!
+//! Only staging finds out if idle steps change such facts. So while a message is premature, no
+//! other reduction may remove its copy from a stem, unless its node crashes. Symmetry renames no
+//! integer, and therefore keeps each message as early as it is.
+//!
 //! A counter that only rises is constant in a loop. The messages that are still more than one
 //! position early there are never read, so loops ignore them.
 //!
