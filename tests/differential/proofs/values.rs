@@ -11,8 +11,9 @@ use support::generators::proof_samples::Sample;
 use support::seeds;
 
 /// In ascending order.
-const VALUES: [&str; 13] =
-    ["-3", "-1", "0", "1", "2", "x", "y", "(1, 2)", "(1, x)", "{}", "{1}", "{1, x}", "{x: 1}"];
+const VALUES: [&str; 14] = [
+    "-3", "-1", "0", "1", "2", "x", "y", "(1, 2)", "(1, x)", "{}", "{1}", "{1, x}", "{2}", "{x: 1}",
+];
 
 /// Bodies that compute Z from X and Y. In a join, X comes from a column that merges.
 const BODIES: [&str; 39] = [

@@ -82,7 +82,8 @@ pub fn small_program(seed: u64) -> String {
         0 => format!("p{head}(X, T)@next :- p{body}(X, _), peer(X, Y), crash(X, Y, T);"),
         1 => format!("p{head}(Y, V)@async :- p{body}(X, V), peer(X, Y), notin crash(X, Y, 1);"),
         2 => format!("p{head}(Y, T)@async :- crash(X, Y, T), X != Y;"),
-        3 => "p4(X, T) :- crash(X, _, T)@1;".to_string(),
+        // Unless a node reads `p4`, this is an observer rule, which nothing may persist or send.
+        3 => "p4(X, T) :- crash(X, _, T)@1; seen(X, T)@next :- p4(X, T);".to_string(),
         _ => String::new(),
     }
 }
