@@ -33,14 +33,14 @@ pub(super) const SHORT_PROOF: JobKind = JobKind {
     mechanism: Mechanism::ShortProof,
     method: JobMethod::Proof,
     supports: prover::supports,
-    create: |_| Box::new(ProofJob { full_limits: ProofLimits::FIRST }),
+    create: |_| Box::new(ProofJob::new(ProofLimits::FIRST)),
 };
 
 /// The only attempt of `prove --no-guess`.
 pub(super) const WRITTEN_PROOF: JobKind = JobKind {
     name: "written lemmas",
     mechanism: Mechanism::WrittenLemmas,
-    create: |_| Box::new(ProofJob { full_limits: ProofLimits::WRITTEN }),
+    create: |_| Box::new(ProofJob::new(ProofLimits::WRITTEN)),
     ..SHORT_PROOF
 };
 
@@ -48,7 +48,7 @@ pub(super) const WRITTEN_PROOF: JobKind = JobKind {
 pub(super) const PROOF_WITH_GUESSES: JobKind = JobKind {
     name: "guessed lemmas",
     mechanism: Mechanism::GuessedLemmas,
-    create: |_| Box::new(ProofJob { full_limits: ProofLimits::LAST }),
+    create: |_| Box::new(ProofJob::new(ProofLimits::LAST)),
     ..SHORT_PROOF
 };
 
@@ -143,9 +143,24 @@ fn proofs_cover(problem: &Problem<'_>) -> bool {
 struct ProofJob {
     /// The limits for [`Purpose::AllInstances`].
     full_limits: ProofLimits,
+    /// The goals and the limits of the latest attempt.
+    latest: Option<(Goals, ProofLimits)>,
 }
 
 impl ProofJob {
+    fn new(full_limits: ProofLimits) -> Self {
+        ProofJob { full_limits, latest: None }
+    }
+
+    /// Returns whether an attempt may interrupt a search. It must differ from the one before, and
+    /// earlier attempts must have taken less work than the searches. A unit of the prover is about
+    /// six times as fast as a transition, so failing proofs get under a fifth of a long check.
+    fn may_interrupt(&self, request: &JobRequest<'_, '_>, purpose: Purpose) -> bool {
+        let attempt = (purpose.goals(request), self.limits(request, purpose));
+        let is_paid_for = request.known.statistics.proof_work <= request.clock.work as u64;
+        is_paid_for && self.latest.as_ref() != Some(&attempt)
+    }
+
     fn limits(&self, request: &JobRequest<'_, '_>, purpose: Purpose) -> ProofLimits {
         let JobRequest { plan, known, .. } = request;
         if purpose == Purpose::AllInstances {
@@ -188,6 +203,10 @@ impl Job<'_> for ProofJob {
             }
             Purpose::Unconditional => false,
         };
+        let is_beside_search = purpose != Purpose::AllInstances && !clock.has_ended;
+        if is_beside_search && !self.may_interrupt(request, purpose) {
+            return false;
+        }
         is_promising && !goals.is_empty() && proofs_cover(problem)
     }
 
@@ -195,6 +214,7 @@ impl Job<'_> for ProofJob {
         let purpose = Purpose::of(request);
         let limits = self.limits(request, purpose);
         let mut goals = purpose.goals(request);
+        self.latest = Some((goals.clone(), limits));
         if goals.outcome && !limits.guesses {
             // One run will decide these if confluence is proved.
             let following = following_goals(request).properties;
