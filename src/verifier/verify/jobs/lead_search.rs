@@ -11,12 +11,14 @@
 
 use crate::exhaustive::{ExhaustiveSearch, initial_state};
 use crate::growth::GrowthWatch;
-use crate::knowledge::Evidence;
+use crate::knowledge::{Evidence, StopReason};
 use crate::plan::job::{Job, JobReport, JobRequest, JobResult, LeadStatus, Resources};
 use crate::plan::{JobKind, JobMethod, StopCondition};
+use crate::simplify::keys;
 use crate::task::{LARGE_SEARCH, OutcomeDetail, ProgramArena, Task, TaskAim};
 use explorer::driver::Storage;
 use search::explore::SearchProgress;
+use semantics::budget::Bound;
 use semantics::mechanism::Mechanism;
 use tracing::info;
 
@@ -136,6 +138,14 @@ fn run_until_tick(
     let pause_at = search.work + work;
 
     while search.work < pause_at {
+        if has_overdrawn_share(search, task) {
+            let mut evidence = search.dismiss(&mut resources.storage);
+            if evidence.stop_reason == Some(StopReason::Dismissed) {
+                evidence.stop_reason = Some(StopReason::Bound(Bound::Transitions));
+            }
+            return Ok(JobResult::Finished(evidence));
+        }
+
         let progress = search.progress;
         let has_alarm = progress.violates_invariant && search.work >= ignores_alarms_until;
         let dismiss = has_alarm && should_end_at_alarm(task, request.plan.until, progress);
@@ -161,6 +171,14 @@ fn run_until_tick(
         restored_work: search.restored_work,
         growing: None,
     }))
+}
+
+/// Returns whether the search of one [key](keys) has taken far more than its share. That share is
+/// its limit on transitions, which does not count the evaluation of steps.
+fn has_overdrawn_share(search: &ExhaustiveSearch<'_>, task: &Task<'_>) -> bool {
+    const MAX_WORK_PER_TRANSITION: usize = 2;
+    task.simplifications.contains(&keys::NAME)
+        && search.work / MAX_WORK_PER_TRANSITION > task.budget.max_transitions
 }
 
 /// Returns whether a search of this size should end at an alarm, instead of finishing its other
