@@ -179,6 +179,21 @@ pub fn reduces_batches(program: &Program, reductions: Reductions) -> bool {
         && program.is_supported_by(partial_order::supports)
 }
 
+/// Returns for each node whether this search would keep its backlog short, should the node turn out
+/// to be a [listener](partial_order). The safety search cannot do that.
+pub(crate) fn possible_listeners(program: &Program, reductions: Reductions) -> Vec<bool> {
+    let has_eager_steps = reductions.uses(Mechanism::Listeners)
+        && reductions.uses(Mechanism::EagerSteps)
+        && obstacle(program).is_none()
+        && program.is_supported_by(partial_order::eager_steps_support)
+        && program.is_supported_by(partial_order::supports)
+        && !monotonicity::needs_every_snapshot(program)
+        && !program.has(Feature::Crashes)
+        && !program.has(Feature::Restarts);
+    let may_listen = has_eager_steps && program.has(Feature::Fifo);
+    program.node_ids().map(|node| may_listen && program.is_serial(node)).collect()
+}
+
 /// A look at the loops gets at least this many units of work.
 const MIN_JUDGING_WORK: usize = 1 << 15;
 
@@ -524,10 +539,15 @@ impl<'p> FairSearch<'p> {
     /// work that these states took.
     fn judge_partial_search(&mut self, store: &mut dyn StateStore) -> Result<(), SearchStop> {
         let allowance = self.progress().transitions / 4 + MIN_JUDGING_WORK;
+        let with_evaluation = 2 * allowance + self.evaluation_work() / 4;
         let tables = &mut self.stems.tables;
         tables.max_work = tables.learned.work + allowance;
+        let pause_at = tables.pause_at;
+        tables.pause_at = pause_at.min(tables.total_work() + with_evaluation);
 
-        match self.judge(store, StemCoverage::Partial) {
+        let result = self.judge(store, StemCoverage::Partial);
+        self.stems.tables.pause_at = pause_at;
+        match result {
             Ok(_) => Ok(()),
             Err(
                 stop @ (SearchStop::Limit(Bound::States | Bound::Transitions)

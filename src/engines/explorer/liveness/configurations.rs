@@ -43,6 +43,9 @@ use std::ops::Range;
 /// Otherwise, a program that resends ever more facts would keep all other jobs waiting.
 const UNCHARGED_MESSAGES: usize = 64;
 
+/// Testing whether this many due copies are dead takes about as long as a transition.
+const DEAD_TESTS_PER_TRANSITION: usize = 8;
+
 /// How much the search remembers about lasting messages.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) enum Precision {
@@ -227,6 +230,8 @@ impl FairTables<'_> {
         base: Configuration,
         buffer: BufferDraft,
     ) -> Result<ConfigurationId, SearchStop> {
+        self.steps.table.buffer_work += buffer.due.len() / DEAD_TESTS_PER_TRANSITION;
+
         let mut due = Vec::with_capacity(buffer.due.len());
         for copy in buffer.due {
             if !self.is_dead(base.local, base.counters, copy.message)? {

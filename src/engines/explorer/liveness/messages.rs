@@ -46,6 +46,25 @@ pub(super) struct IncomingChannel {
     pub sender: NodeId,
 }
 
+/// What a node has been seen to do. This only guides the search.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) enum Activity {
+    /// It has sent nothing, and nothing was sent to it.
+    #[default]
+    None,
+    /// It has sent nothing, and all that can arrive is on this channel.
+    Listens(IncomingChannel),
+    Other,
+}
+
+impl Activity {
+    /// Takes note of a new message, timer or offer for the node.
+    fn with_arrival(self, channel: Option<IncomingChannel>) -> Self {
+        let listening = channel.map_or(Activity::Other, Activity::Listens);
+        if self == Activity::None || self == listening { listening } else { Activity::Other }
+    }
+}
+
 /// A message, and what the search knows about it. All its copies share this entry.
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]
 pub(super) struct MessageInfo {
@@ -134,6 +153,7 @@ impl Steps<'_> {
             return id;
         }
 
+        self.table.activities[to] = self.table.activities[to].with_arrival(channel);
         let treatment = self.treatment(fact);
         let staged_as = match treatment.staged_as {
             // A `serial` node has no batches that staging could save.

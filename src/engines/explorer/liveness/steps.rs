@@ -13,7 +13,7 @@ mod evaluation;
 use super::FairSearchOptions;
 use super::counters::CounterSet;
 use super::ids::{GoalIndex, List, LocalRef, MessageId, SnapshotWord, StepId};
-use super::messages::{IncomingChannel, Mail, MessageInfo, MessageSource};
+use super::messages::{Activity, IncomingChannel, Mail, MessageInfo, MessageSource};
 use super::monotonicity::{RelationTreatment, is_additive, treatments};
 use crate::reduction::ReductionBug;
 use bytemuck::{Pod, cast_slice};
@@ -139,8 +139,10 @@ pub(super) struct StepTable {
     pub has_huge_step: bool,
     /// The known steps, in the order in which they became known.
     pub known: Vec<StepId>,
-    /// For each node, whether one of its known steps sends a message.
-    pub has_sent: Vec<bool>,
+    /// What each node has been seen to send and receive.
+    pub activities: Vec<Activity>,
+    /// The work of going through long buffers, in transitions.
+    pub buffer_work: usize,
 }
 
 /// The local steps of a program, which are evaluated on demand.
@@ -175,8 +177,8 @@ impl<'p> Steps<'p> {
         let is_additive = is_additive(program);
         plant_bug!(mutation, ReductionBug::DeadInBatch, is_additive = true);
 
-        let mut table =
-            StepTable { has_sent: vec![false; program.nodes.len()], ..StepTable::default() };
+        let activities = vec![Activity::default(); program.nodes.len()];
+        let mut table = StepTable { activities, ..StepTable::default() };
         // The first list gets the number of `List::EMPTY`.
         table.lists.intern(&[]);
         let mut system = AsynchronousSystem::new(program, budget, &CopyCounting::default());
@@ -347,9 +349,10 @@ impl Steps<'_> {
         Ok(id)
     }
 
-    /// The work of computing all steps so far, in transitions.
+    /// The work of computing all steps so far and what they leave in flight, in transitions.
     pub(super) fn evaluation_work(&self) -> usize {
-        self.system.steps.charged_work() + self.table.steps.len() / STEPS_PER_TRANSITION
+        let on_table = self.table.steps.len() / STEPS_PER_TRANSITION + self.table.buffer_work;
+        self.system.steps.charged_work() + on_table
     }
 
     pub(super) fn idle_step(&mut self, local: LocalRef) -> Result<StepId, SearchStop> {
@@ -375,7 +378,7 @@ impl Steps<'_> {
 
     /// Makes a step known.
     pub(super) fn learn(&mut self, id: StepId) {
-        let StepTable { steps, locals, known, has_sent, .. } = &mut self.table;
+        let StepTable { steps, locals, known, activities, .. } = &mut self.table;
         let step = &mut steps[id];
         if step.is_known {
             return;
@@ -383,7 +386,9 @@ impl Steps<'_> {
 
         step.is_known = true;
         known.push(id);
-        has_sent[locals[step.from].node] |= !step.effect.sent.is_empty();
+        if !step.effect.sent.is_empty() {
+            activities[locals[step.from].node] = Activity::Other;
+        }
         locals[step.from].known_steps.push(id);
         let has_no_height_yet = locals[step.effect.to].height == 0;
         if has_no_height_yet {

@@ -17,6 +17,9 @@ use std::hash::BuildHasher as _;
 const RUNS: u64 = 20;
 const MAX_STEPS_PER_RUN: u64 = 400;
 
+/// The warm-up cannot pause for other jobs, so it ends after this much work.
+const MAX_WORK: usize = 1 << 19;
+
 /// A run ends early after this many steps in a row that have made no step known.
 const MAX_STEPS_WITHOUT_DISCOVERY: u64 = 100;
 
@@ -47,13 +50,14 @@ impl FairTables<'_> {
     }
 
     fn take_random_runs(&mut self) -> Result<(), SearchStop> {
+        let max_work = self.total_work() + MAX_WORK;
         for seed in 0..RUNS {
-            self.take_random_run(seed)?;
+            self.take_random_run(seed, max_work)?;
         }
         Ok(())
     }
 
-    fn take_random_run(&mut self, seed: u64) -> Result<(), SearchStop> {
+    fn take_random_run(&mut self, seed: u64, max_work: usize) -> Result<(), SearchStop> {
         let mut state = self.initial_state()?;
         let mut saturated = Vec::new();
         let mut last_discovery = 0;
@@ -61,7 +65,8 @@ impl FairTables<'_> {
             let known_before = self.steps.table.known.len();
             TableAccess::Write(self).saturate(&mut state, &mut saturated)?;
             let Some(transition) = self.random_transition(&state, seed, time)? else { break };
-            if time >= last_discovery + MAX_STEPS_WITHOUT_DISCOVERY {
+            if time >= last_discovery + MAX_STEPS_WITHOUT_DISCOVERY || self.total_work() > max_work
+            {
                 break;
             }
 

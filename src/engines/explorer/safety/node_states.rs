@@ -9,6 +9,7 @@
 use super::moves::{MoveSummary, MoveTable};
 use crate::driver::has_evaluated_too_much;
 pub(super) use crate::invariants::RUNTIME_ERROR;
+use crate::liveness::possible_listeners;
 use crate::reduction::dead::{DeadMessages, LocalEdge};
 use crate::reduction::renaming::Renaming;
 use crate::reduction::{MIN_PREMATURE_MESSAGES, ReductionBug, Reductions};
@@ -34,6 +35,9 @@ use stepper::system::local::LocalId;
 use stepper::system::local::windows::Timing;
 use stepper::system::network::EMPTY_BUFFER;
 use stepper::system::network::traffic::Traffic;
+
+/// A listener with this many ordered messages in flight is better left to the liveness search.
+const MIN_BACKLOG: usize = 6;
 
 /// The maximum number of equal entries in an ordered channel. Loops that add such entries cannot be
 /// accelerated (summed up by a count of ω, or "any number"), so the search gives up when they pile
@@ -157,6 +161,11 @@ pub(super) struct NodeStates<'p> {
     /// Whether to leave the program to the liveness search if premature messages pile up, because
     /// only that can postpone them.
     pub avoids_premature: bool,
+    /// The nodes for which the same applies to a backlog on their ordered channels: those whose
+    /// steps can be eager there, and which have so far sent nothing and had only one sender.
+    listeners: Vec<bool>,
+    /// For each node, the first that was seen to send to it.
+    first_senders: Vec<Option<NodeId>>,
 
     /// Interns sets of snapshots, sets of goals, and what steps send. List 0 is empty.
     pub lists: SliceInterner,
@@ -192,6 +201,8 @@ impl<'p> NodeStates<'p> {
         let lists = SliceInterner::starting_with(&[]);
         NodeStates {
             moves: MoveTable::new(system.program(), reductions),
+            listeners: possible_listeners(system.program, reductions),
+            first_senders: vec![None; system.nodes()],
             system,
             layout,
             dead: None,
@@ -277,11 +288,13 @@ impl<'p> NodeStates<'p> {
     pub(super) fn save(&self, to: &mut CheckpointWriter) -> io::Result<()> {
         self.system.save(to)?;
         let last_steps = &self.moves.last_steps;
+        to.put(&(&self.listeners, &self.first_senders))?;
         to.put(&(&self.dead, &self.lists, self.work, &self.entries, &self.steps, last_steps))
     }
 
     pub(super) fn restore(&mut self, from: &mut CheckpointReader) -> io::Result<()> {
         self.system.restore(from)?;
+        (self.listeners, self.first_senders) = from.get()?;
         (self.dead, self.lists, self.work, self.entries, self.steps, self.moves.last_steps) =
             from.get()?;
 
@@ -442,6 +455,7 @@ impl<'p> NodeStates<'p> {
 
             let after = self.pruned_successor(before, choice, &next)?;
             self.collect_sent(node, &next, &mut sent);
+            self.rule_out_listeners(node, &sent);
             let is_visible =
                 !sent.is_empty() || self.affects_shared_state(before, after, &isolated, choice)?;
             let kind = if is_visible {
@@ -503,6 +517,16 @@ impl<'p> NodeStates<'p> {
         }
     }
 
+    /// Takes note that a sender is no listener, and neither is an addressee with a second sender.
+    fn rule_out_listeners(&mut self, sender: NodeId, sent: &[OutgoingMessages]) {
+        for &OutgoingMessages { to, .. } in sent {
+            self.listeners[sender] = false;
+            if *self.first_senders[to].get_or_insert(sender) != sender {
+                self.listeners[to] = false;
+            }
+        }
+    }
+
     /// Whether a step changes the adversary, the precedence or the history, or might change one of
     /// them if it were taken later.
     fn affects_shared_state(
@@ -549,6 +573,9 @@ impl<'p> NodeStates<'p> {
         {
             return Err(SearchStop::NeedsFallback("an ordered channel keeps growing"));
         }
+        if self.listeners[node] && self.ordered_backlog(buffer) >= MIN_BACKLOG {
+            return Err(SearchStop::NeedsFallback("a node that only listens has a backlog"));
+        }
         if self.avoids_premature && self.system.program.is_serial(node) {
             let mut messages = self.system.traffic().facts(buffer);
             messages.retain(|&fact| self.system.steps.timing(node, local, fact) == Timing::Later);
@@ -557,6 +584,13 @@ impl<'p> NodeStates<'p> {
             }
         }
         Ok(buffer)
+    }
+
+    /// Returns the number of distinct messages that a buffer has on ordered channels.
+    fn ordered_backlog(&self, buffer: BufferId) -> usize {
+        let AsynchronousSystem { program, steps, .. } = &self.system;
+        let messages = self.system.traffic().facts(buffer).into_iter();
+        messages.filter(|&fact| program.connection(steps.relation_of(fact)).is_some()).count()
     }
 
     /// The number of noted steps above which the search stops dropping dead messages. It is lower

@@ -7,7 +7,7 @@
 //! 1. it receives one due message, which is not also lasting, which no
 //!    [cyclic](crate::liveness::cycles) step sends, and which is unordered or goes to a `serial`
 //!    node,
-//! 2. it sends something, or its message is ordered and its node is a [listener](#listeners),
+//! 2. it sends something, or its node is a [listener](#listeners),
 //! 3. its node can neither crash nor restart, gets no early facts, and has no counter for which
 //!    [premature](crate::liveness::premature) messages wait, and
 //! 4. it [commutes](super::commutation) with each step that its node can take while the message is
@@ -47,17 +47,18 @@
 //!
 //! # Listeners
 //!
-//! A *listener* is a node none of whose known steps sends a message, such as a follower that
-//! applies a log. Silent steps are postponed until their node sends, so each backlog of a listener
-//! would be a state. With eager steps, it keeps up instead. The argument above does not need the
-//! second condition, so it is harmless if a listener sends later. At other nodes, postponing is
-//! better, because it merges many deliveries into one move.
+//! A *listener* is a node that has so far sent nothing, and got all its messages on one ordered
+//! channel, such as a follower that applies a log. Silent steps are postponed until their node
+//! sends, so each backlog of a listener would be a state. With eager steps, it keeps up instead.
+//! The argument above does not need the second condition, so it is harmless if a listener does
+//! more later. At other nodes, postponing is better, because it merges many deliveries into one
+//! move, and needs no test of how they commute.
 
 use super::commutation::Commutation;
 use super::look_ahead::LookAhead;
 use crate::liveness::configurations::Configuration;
 use crate::liveness::ids::{ConfigurationId, List, MessageId, TransitionId};
-use crate::liveness::messages::{Mail, MessageInfo};
+use crate::liveness::messages::{Activity, Mail, MessageInfo};
 use crate::liveness::states::GlobalState;
 use crate::liveness::tables::{FairTables, TableAccess, TableQuery};
 use crate::liveness::transitions::{Transition, TransitionKind};
@@ -195,9 +196,8 @@ impl FairTables<'_> {
         let message = self.steps.message(id);
         let sends = kind == TransitionKind::Visible && !self.steps[step].effect.sent.is_empty();
         let shortens_backlog = kind == TransitionKind::Silent
-            && message.channel.is_some()
             && self.reductions.uses(Mechanism::Listeners)
-            && !self.steps.table.has_sent[message.to];
+            && matches!(self.steps.table.activities[message.to], Activity::Listens(_));
         if !sends && !shortens_backlog {
             return false;
         }
