@@ -9,6 +9,7 @@ use crate::simulate::StepError;
 use dedalus::program::{Fact, LocatedFact, NodeId, Program, SendKey};
 use dedalus::schedule::{Delivered, ScheduledStep};
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 /// For each node, the latest of its local steps that precedes some step, or is that step. Only
 /// causal messages carry this order from one node to another.
@@ -95,8 +96,9 @@ pub type Channel = (NodeId, NodeId, u32);
 /// All copies in flight on ordered channels.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Channels {
-    /// In the order of sending, so each comes after those that are ahead of it.
-    copies: Vec<MessageCopy>,
+    /// In the order of sending, so each comes after those that are ahead of it. Each step copies
+    /// this list, which is why its members are shared.
+    copies: Vec<Arc<MessageCopy>>,
     /// For each node, the maximum of the clocks that it has received.
     clocks: BTreeMap<NodeId, VectorClock>,
 }
@@ -134,7 +136,7 @@ impl Channels {
             let Some(connection) = program.connection(fact.relation) else { continue };
             let clock = if program.is_causal(fact.relation) { Some(&clock) } else { None };
             for copy in 0..copies {
-                self.copies.push(MessageCopy {
+                self.copies.push(Arc::new(MessageCopy {
                     from,
                     to: *node,
                     connection,
@@ -142,7 +144,7 @@ impl Channels {
                     key: program.send_key(fact),
                     clock: clock.cloned(),
                     fact: fact.clone(),
-                });
+                }));
             }
         }
         self.copies[first_new..].sort_by_key(|copy| (copy.position, copy.key));
@@ -156,7 +158,7 @@ impl Channels {
 
     /// Iterates over the copies in flight to a node, in an order in which they can arrive.
     pub fn queue(&self, node: NodeId) -> impl Iterator<Item = &MessageCopy> {
-        self.copies.iter().filter(move |copy| copy.to == node)
+        self.copies.iter().map(Arc::as_ref).filter(move |copy| copy.to == node)
     }
 
     /// Returns all messages in flight to a node, by fact and sender.
@@ -185,10 +187,10 @@ impl Channels {
         }
 
         let mut taken = Vec::new();
-        let mut remaining = Vec::new();
+        let mut remaining = Vec::with_capacity(self.copies.len());
         for (copy, is_taken) in self.copies.iter().zip(is_taken) {
             if is_taken {
-                taken.push(copy);
+                taken.push(copy.as_ref());
             } else {
                 remaining.push(copy.clone());
             }

@@ -19,6 +19,17 @@ pub struct FactSet {
 pub type FactSetIter<'f> = std::iter::Map<std::slice::Iter<'f, Arc<Fact>>, fn(&Arc<Fact>) -> &Fact>;
 
 impl FactSet {
+    /// Returns a set of these facts, which shares those that `similar` has too.
+    pub fn sharing(facts: BTreeSet<Fact>, similar: &FactSet) -> FactSet {
+        let mut rest = similar.members.iter().peekable();
+        let share = |fact: Fact| {
+            while rest.next_if(|member| member.as_ref() < &fact).is_some() {}
+            let member = rest.next_if(|member| member.as_ref() == &fact);
+            member.cloned().unwrap_or_else(|| Arc::new(fact))
+        };
+        FactSet { members: Arc::new(facts.into_iter().map(share).collect()) }
+    }
+
     /// Returns the number of facts.
     pub fn len(&self) -> usize {
         self.members.len()
@@ -241,6 +252,7 @@ mod tests {
             for b in subsets() {
                 let shared_b = shared_a.toggled(&FactSet::from(&a ^ &b));
                 assert!(shared_b.iter().eq(&b));
+                assert_eq!(FactSet::sharing(b.clone(), &shared_a), shared_b);
                 assert_eq!(shared_a.cmp(&shared_b), a.cmp(&b));
                 assert!(shared_a.difference(&shared_b).eq(a.difference(&b)));
                 assert!(shared_a.symmetric_difference(&shared_b).eq(a.symmetric_difference(&b)));

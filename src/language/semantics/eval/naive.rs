@@ -6,10 +6,12 @@
 //! lattices §3).
 //!
 //! All other evaluators must give the same results. So this code is written to be read, not to be
-//! fast. It has no indexes, no join plans and no deltas. It evaluates a rule in the order of
-//! semantics §1: positive atoms, conditions, negated atoms, and then the expressions in the head.
-//! If an expression fails for a binding, it skips the binding and records the error. Its one
-//! shortcut is to forget each variable after its last use ([`VariableUses`]).
+//! fast. It has no join plans and no deltas, and keeps nothing between steps. It evaluates a rule
+//! in the order of semantics §1: positive atoms, conditions, negated atoms, and then the
+//! expressions in the head. If an expression fails for a binding, it skips the binding and records
+//! the error. It has three shortcuts: it forgets each variable after its last use
+//! ([`VariableUses`]), it sorts the facts of an atom by a column that is bound ([`Candidates`]),
+//! and it repeats a rule only if something that the rule depends on has changed.
 
 use super::{EvalError, LocalStep, RuntimeError, StepResult, scalar};
 use crate::budget::Budget;
@@ -18,7 +20,7 @@ use crate::snapshot::located;
 use dedalus::program::binding::{VariableUses, apply_condition, value_of};
 use dedalus::program::{
     Atom, Destination, Fact, HeadTerm, LocatedFact, NegatedAtom, NegatedTerm, NodeId, Program,
-    RelationId, Rule, RuleId, RuleKind, Term, Value,
+    RelationId, Rule, RuleId, RuleKind, Term, Value, VariableId,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -171,10 +173,20 @@ impl<'p> Naive<'p> {
             let is_in_stratum = |rule: &Rule| {
                 rule.kind == RuleKind::Deductive && strata[rule.head.relation] == stratum
             };
-            loop {
-                let changes_before = changes;
-                let mut errors = RuntimeErrors::new();
-                for (id, rule) in RuleId::enumerate(rules).filter(|(_, rule)| is_in_stratum(rule)) {
+            let members =
+                Vec::from_iter(RuleId::enumerate(rules).filter(|(_, it)| is_in_stratum(it)));
+
+            // Only the errors of a rule's last application count, because what fails for an early
+            // value of a cell may not fail for its final value.
+            let mut errors = RuntimeErrors::new();
+            let mut is_due = vec![true; members.len()];
+            while is_due.contains(&true) {
+                for (index, &(id, rule)) in members.iter().enumerate() {
+                    if !std::mem::take(&mut is_due[index]) {
+                        continue;
+                    }
+                    let changes_before = changes;
+                    errors.retain(|&(failed, _)| failed != id);
                     for (_, values) in self.rows(id, rule, node, facts, &mut errors)? {
                         match add_fact(self.program, facts, head_fact(rule, values)) {
                             Ok(true) => changes += 1,
@@ -185,15 +197,15 @@ impl<'p> Naive<'p> {
                         }
                         self.check_fact_limit(changes)?;
                     }
-                }
 
-                // Only the errors of the last pass count, because what fails for an early value of
-                // a cell may not fail for its final value.
-                if changes == changes_before {
-                    fail_on_least(&errors)?;
-                    break;
+                    if changes > changes_before {
+                        for (is_due, (_, other)) in is_due.iter_mut().zip(&members) {
+                            *is_due |= depends_on(self.program, other, rule.head.relation);
+                        }
+                    }
                 }
             }
+            fail_on_least(&errors)?;
         }
         Ok(())
     }
@@ -259,9 +271,10 @@ impl<'p> Naive<'p> {
         let uses = VariableUses::of(rule);
         let mut bindings = vec![start];
         for (position, atom) in rule.positive.iter().enumerate() {
+            let candidates = Candidates::new(atom, facts, &bindings);
             let mut extended = Vec::new();
             for binding in &bindings {
-                for fact in of_relation(facts, atom.relation) {
+                for fact in candidates.for_binding(binding) {
                     self.spend()?;
                     let Some(matched) = match_atom(atom, fact, binding) else { continue };
                     extended.push(matched);
@@ -365,6 +378,48 @@ impl LocalStep for Naive<'_> {
         }
         Ok(StepResult { derived, next, sent })
     }
+}
+
+/// The facts of an atom, among which each of many bindings finds its matches without trying all.
+struct Candidates<'f> {
+    /// Sorted by the column of `key`.
+    facts: Vec<&'f Fact>,
+    /// A column of the atom, and the variable in it, which all bindings have bound.
+    key: Option<(usize, VariableId)>,
+}
+
+impl<'f> Candidates<'f> {
+    fn new(atom: &Atom, facts: &'f impl SortedFacts, bindings: &[Binding]) -> Self {
+        let mut facts = Vec::from_iter(of_relation(facts, atom.relation));
+        let is_bound =
+            |variable: VariableId| bindings.iter().all(|binding| binding[variable].is_some());
+        let key = atom.terms.iter().enumerate().rev().find_map(|(column, &term)| match term {
+            Term::Variable(variable) if bindings.len() > 1 && is_bound(variable) => {
+                Some((column, variable))
+            }
+            _ => None,
+        });
+        if let Some((column, _)) = key {
+            facts.sort_by_key(|fact| fact.values.get(column));
+        }
+        Candidates { facts, key }
+    }
+
+    /// Returns facts among which are all that match the atom under a binding.
+    fn for_binding(&self, binding: &Binding) -> &[&'f Fact] {
+        let Some((column, variable)) = self.key else { return &self.facts };
+        let wanted = binding[variable].as_ref();
+        let start = self.facts.partition_point(|fact| fact.values.get(column) < wanted);
+        let end = self.facts.partition_point(|fact| fact.values.get(column) <= wanted);
+        &self.facts[start..end]
+    }
+}
+
+/// Returns whether applying a rule again can have an effect once a relation has changed. If its head
+/// merges, it reads the cells that it adds to.
+fn depends_on(program: &Program, rule: &Rule, relation: RelationId) -> bool {
+    rule.reads().any(|read| read == relation)
+        || (rule.head.relation == relation && program.relation(relation).lattice.is_some())
 }
 
 fn head_fact(rule: &Rule, values: Vec<Value>) -> Fact {

@@ -99,6 +99,8 @@ impl Simulation<'_> {
         let facts = input.always.iter().chain(&input.carried).chain(&input.arriving);
         let StepResult { derived, next, sent } =
             self.evaluator.step(input.node, &facts.cloned().collect())?;
-        Ok(StepResult { derived: derived.into(), next: next.into(), sent })
+        let latest = self.latest(input.node).unwrap_or(&input.always);
+        let derived = FactSet::sharing(derived, latest);
+        Ok(StepResult { next: FactSet::sharing(next, &derived), derived, sent })
     }
 }
