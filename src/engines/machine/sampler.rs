@@ -26,7 +26,7 @@ use crate::bias::{self, Bias, Focus};
 use crate::log::Event;
 use crate::random::SplitMix64;
 use crate::rounds::{FairLoop, NO_FAIR_LOOP, RoundDelivery};
-use crate::steps::{Machine, RUN_TOO_LARGE, max_steps};
+use crate::steps::{Machine, RUN_TOO_LARGE};
 use crate::walk;
 use archive::Archive;
 use dedalus::program::{DeliveryOrder, Fact, Feature, Program};
@@ -52,6 +52,12 @@ const FIRST_RUN_STEPS_PER_NODE: u32 = 1 << 5;
 
 /// The maximum number of steps for each node in a random walk.
 const MAX_WALK_STEPS_PER_NODE: u32 = 1 << 7;
+
+/// While no run has been long enough for a fair loop, the limit on their steps doubles up to this.
+const MAX_STEPS_FOR_LOOP: u32 = 1 << 16;
+
+/// After a long run, others may be this many times as long.
+const LONG_RUN_FACTOR: u32 = 4;
 
 /// The maximum number of facts in a step. Larger steps take the most work and show the least.
 const MAX_FACTS: usize = 1 << 16;
@@ -117,9 +123,13 @@ pub struct Sampler<'p> {
     run_count: usize,
     /// The number of steps of the latest run, without its rounds.
     last_walk_length: u32,
-    /// Whether some run has had more steps in its rounds than a walk can have. Rounds then decide
-    /// the order of most messages.
-    has_long_rounds: bool,
+    /// The length of the first run that has had more steps in its rounds than a usual walk can have.
+    /// Later runs have to vary the order of the messages in such a long stretch too.
+    long_run_length: Option<u32>,
+    /// Whether some run has ended in a fair loop.
+    has_closed_loop: bool,
+    /// Whether the latest run has had the first outcome, which shows nothing until it is compared.
+    awaits_comparison: bool,
     /// The work before the tables were last emptied.
     earlier_work: usize,
     /// The part of all work that went into runs for [`Purpose::Liveness`].
@@ -144,7 +154,9 @@ impl<'p> Sampler<'p> {
             is_first_run: true,
             run_count: 0,
             last_walk_length: 0,
-            has_long_rounds: false,
+            long_run_length: None,
+            has_closed_loop: false,
+            awaits_comparison: false,
             earlier_work: 0,
             liveness_work: 0,
         }
@@ -210,9 +222,10 @@ impl<'p> Sampler<'p> {
     }
 
     /// Takes runs until [`Self::work`] reaches `max_work`, or until one of them has
-    /// counterexamples, which are returned as in [`Self::take_run`].
+    /// counterexamples, which are returned as in [`Self::take_run`]. The first run with an outcome
+    /// is followed by another, however much work it took.
     pub fn sample(&mut self, max_work: usize) -> Vec<(usize, Schedule)> {
-        while self.work() < max_work && self.can_go_on() {
+        while (self.work() < max_work || self.awaits_comparison) && self.can_go_on() {
             let counterexamples = self.take_run();
             if !counterexamples.is_empty() {
                 return counterexamples;
@@ -230,9 +243,14 @@ impl<'p> Sampler<'p> {
 
         let work_before = self.work();
         let purpose = self.next_purpose();
+        self.awaits_comparison = false;
         let fair_loop = match self.simulate(purpose) {
             Ok(fair_loop) => fair_loop,
             // The steps so far still count.
+            Err(RUN_TOO_LARGE) if purpose == Purpose::Liveness => {
+                self.allow_longer_runs();
+                None
+            }
             Err(RUN_TOO_LARGE | NO_FAIR_LOOP) => None,
             Err(error) => {
                 self.error = Some(error);
@@ -250,6 +268,14 @@ impl<'p> Sampler<'p> {
         self.extract_counterexamples(fair_loop.as_ref())
     }
 
+    /// Reacts to a run that was cut off before its loop. A constant can make all runs long, although
+    /// the instance has few facts.
+    fn allow_longer_runs(&mut self) {
+        if !self.has_closed_loop && self.run.max_steps < MAX_STEPS_FOR_LOOP {
+            self.run.max_steps *= 2;
+        }
+    }
+
     /// Frees the tables, and forgets everything that refers to their entries.
     fn empty_tables(&mut self) {
         tracing::info!(
@@ -257,9 +283,10 @@ impl<'p> Sampler<'p> {
             "random simulation starts over with empty tables, to limit its memory"
         );
         self.earlier_work = self.work();
-        let total_steps = self.run.total_steps;
+        let Machine { total_steps, max_steps, .. } = self.run;
         self.run = Machine::new(self.run.system.program, &self.run.budget);
         self.run.total_steps = total_steps;
+        self.run.max_steps = max_steps;
 
         self.focuses.clear();
         self.archive = Archive::new(self.run.system.program);
@@ -283,7 +310,8 @@ impl<'p> Sampler<'p> {
             }
         }
 
-        let is_safety_behind = wants_safety && self.liveness_work > self.work() / 2;
+        let is_safety_behind =
+            wants_safety && !self.awaits_comparison && self.liveness_work > self.work() / 2;
         if wants_liveness && !is_safety_behind { Purpose::Liveness } else { Purpose::Safety }
     }
 
@@ -306,9 +334,15 @@ impl<'p> Sampler<'p> {
         }
 
         let fair_loop = self.run.close_loop(delivery)?;
+        self.has_closed_loop = true;
         let steps_in_rounds = self.run.clock - self.last_walk_length;
-        self.has_long_rounds |= steps_in_rounds > MAX_WALK_STEPS_PER_NODE * self.run.node_count();
+        let is_long = steps_in_rounds > MAX_WALK_STEPS_PER_NODE * self.run.node_count();
+        if is_long && self.long_run_length.is_none() {
+            self.long_run_length = Some(self.run.clock);
+            self.run.max_steps = self.run.max_steps.max(LONG_RUN_FACTOR * self.run.clock);
+        }
         if self.collects_outcomes {
+            self.awaits_comparison = self.outcomes.as_slice().is_empty();
             self.outcomes.record(&mut self.run, &fair_loop)?;
         }
         Ok(Some(fair_loop))
@@ -327,6 +361,12 @@ impl<'p> Sampler<'p> {
             random.pick(&[8, 16, 32, 32, 64, MAX_WALK_STEPS_PER_NODE])
         };
         bias.max_steps = self.run.node_count() * steps_per_node;
+        if let Some(length) = self.long_run_length
+            && focus.is_none()
+            && random.one_in(2)
+        {
+            bias.max_steps = length;
+        }
 
         if purpose == Purpose::Liveness && !random.one_in(2) {
             bias.defers_no_ops = false;
@@ -354,7 +394,7 @@ impl<'p> Sampler<'p> {
     fn draw_round_delivery(&mut self) -> RoundDelivery {
         let prefers_single_messages = self.random.one_in(2);
         let is_unordered = self.run.system.program.order == DeliveryOrder::Any;
-        if self.has_long_rounds && is_unordered && self.run_count % 2 == 1 {
+        if self.long_run_length.is_some() && is_unordered && self.run_count % 2 == 1 {
             RoundDelivery::NewestFirst
         } else if prefers_single_messages && is_unordered && !self.is_first_run {
             RoundDelivery::OneByOne
@@ -371,7 +411,7 @@ impl<'p> Sampler<'p> {
         let starts_fresh = bias.focus.is_some() || (is_long && self.random.one_in(2));
         let prefix = if starts_fresh { &[] } else { self.archive.pick(&mut self.random) };
         self.run.replay(prefix)?;
-        self.run.max_clock = steps_left.min(max_steps(self.run.system.program) as usize) as u32;
+        self.run.max_clock = steps_left.min(self.run.max_steps as usize) as u32;
 
         if !is_long && !prefix.is_empty() {
             bias.restrict_to_episode(&mut self.random, self.run.node_count());

@@ -41,8 +41,8 @@ const STEPS_PER_FACT: usize = 8;
 /// this many of the steps that it may have.
 const STEPS_PER_ENVELOPE: usize = 2;
 
-/// Returns the maximum number of steps of a sampled run.
-pub(crate) fn max_steps(program: &Program) -> u32 {
+/// Returns the maximum number of steps of a sampled run, before it has turned out to need more.
+fn max_steps(program: &Program) -> u32 {
     u32::try_from(MAX_STEPS.max(STEPS_PER_FACT * program.facts.len())).unwrap_or(u32::MAX)
 }
 
@@ -111,8 +111,10 @@ pub(crate) struct Machine<'p> {
     pub log: Vec<Event>,
     /// The number of steps so far, of all nodes together.
     pub clock: u32,
+    /// The limit on [`Self::clock`] in this run.
     pub max_clock: u32,
-    max_envelopes: usize,
+    /// The limit with which each run starts. It also determines how many envelopes a run may have.
+    pub max_steps: u32,
     /// For each property, whether it is a `never` property that the run has violated.
     pub violated: Vec<bool>,
 
@@ -158,7 +160,7 @@ impl<'p> Machine<'p> {
             log: Vec::new(),
             clock: 0,
             max_clock: max_steps(program),
-            max_envelopes: max_steps(program) as usize / STEPS_PER_ENVELOPE,
+            max_steps: max_steps(program),
             violated: vec![false; program.properties.len()],
 
             violating_steps: FxHashMap::default(),
@@ -176,9 +178,9 @@ impl<'p> Machine<'p> {
     /// Starts a run whose size only the budget limits.
     pub(crate) fn for_one_run(program: &'p Program, budget: &Budget) -> Self {
         let mut machine = Machine::new(program, budget);
+        machine.max_steps = u32::MAX;
         machine.reset();
         machine.max_clock = u32::try_from(budget.max_transitions).unwrap_or(u32::MAX);
-        machine.max_envelopes = usize::MAX;
         machine
     }
 
@@ -189,7 +191,7 @@ impl<'p> Machine<'p> {
         self.inbox.clear();
         self.log.clear();
         self.clock = 0;
-        self.max_clock = max_steps(self.system.program);
+        self.max_clock = self.max_steps;
         self.violated.fill(false);
 
         self.total_steps += 1;
@@ -420,7 +422,8 @@ impl<'p> Machine<'p> {
 
     fn check_limits(&self, step: EvaluatedStep) -> Result<(), TransitionError> {
         let envelope_count = self.envelopes().len() + self.sent(step.result.sent).len();
-        if self.clock >= self.max_clock || envelope_count > self.max_envelopes {
+        let max_envelopes = self.max_steps as usize / STEPS_PER_ENVELOPE;
+        if self.clock >= self.max_clock || envelope_count > max_envelopes {
             return Err(RUN_TOO_LARGE);
         }
         if self.total_steps.is_multiple_of(STEPS_BETWEEN_CHECKS) {

@@ -61,7 +61,7 @@ pub fn narrow(
         original: runs,
         continuation: Continuation::OneByOne,
         budget: Budget { max_transitions, max_states: max_transitions, ..budget.clone() },
-        allowance: Allowance::for_instance(program, MAX_STEPS, budget),
+        allowance: Allowance::for_run(program, &runs[0].records, MAX_STEPS, budget),
     };
 
     for continuation in [

@@ -60,6 +60,10 @@ impl ScheduleClaim {
 /// The total number of steps that may be replayed to shrink one schedule.
 const MAX_STEPS: usize = 200_000;
 
+/// Shrinking also ends after replaying this many steps in vain, as it does if a run needs all its
+/// thousand deliveries.
+const MAX_FRUITLESS_STEPS: usize = 40_000;
+
 /// Shortens a schedule that shows `claim`. A schedule that does not show it is returned unchanged.
 ///
 /// The result is locally minimal: it no longer shows the claim if any single step or delivery
@@ -79,12 +83,19 @@ pub fn shrink_schedule(
         ScheduleClaim::Violation(_) => None,
     };
     let mut simulation = simulator.start(program, budget);
-    let allowance = &Allowance::for_instance(program, MAX_STEPS, budget);
+    let run = Vec::from_iter(schedule.steps().map_while(|step| simulation.deliver(step).ok()));
+    let total = Allowance::for_run(program, &run, MAX_STEPS, budget);
+    let allowance = &Allowance::for_run(program, &run, MAX_FRUITLESS_STEPS, budget);
     let mut shows_claim = |candidate: &Schedule| {
         let lengths = candidate.steps().map(|step| 1 + step.waiting_loops.iter().flatten().count());
-        allowance.spend(lengths.sum())
+        let length = lengths.sum();
+        let is_shown = allowance.spend(length)
             && required_inputs.as_ref().is_none_or(|inputs| *inputs == candidate.inputs(program))
-            && claim.is_shown_by(&mut simulation, candidate)
+            && claim.is_shown_by(&mut simulation, candidate);
+        if total.spend(length) && is_shown {
+            allowance.renew();
+        }
+        is_shown
     };
 
     let mut best = schedule.clone();

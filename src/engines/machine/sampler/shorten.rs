@@ -19,6 +19,9 @@ use std::ops::Range;
 /// The maximum work for shortening one run.
 const MAX_WORK: usize = 1 << 22;
 
+/// Shortening also ends after this much work that has removed nothing.
+const MAX_FRUITLESS_WORK: usize = 1 << 20;
+
 /// Performs a run that begins with the given events, and leaves it in the log of the [`Machine`].
 /// If the run still has the wanted violation or outcome, returns the number of events in its stem,
 /// which is the whole log of a finite run.
@@ -32,8 +35,9 @@ impl<'p> Machine<'p> {
         stem_len: usize,
         reproduce: Reproduce<'_, 'p>,
     ) -> Schedule {
-        let work_limit = self.total_work() + MAX_WORK;
-        let mut shortener = Shortener { run: self, reproduce, log, stem_len, work_limit };
+        let start = self.total_work();
+        let mut shortener =
+            Shortener { run: self, reproduce, log, stem_len, start, last_success: start };
         loop {
             let len_before = shortener.log.len();
             shortener.remove_steps();
@@ -75,8 +79,9 @@ struct Shortener<'s, 'p> {
     log: Vec<Event>,
     /// The number of its events before the loop.
     stem_len: usize,
-    /// The total work of `run` at which shortening stops.
-    work_limit: usize,
+    /// The total work of `run` when shortening began, and when it last removed something.
+    start: usize,
+    last_success: usize,
 }
 
 impl Shortener<'_, '_> {
@@ -116,10 +121,12 @@ impl Shortener<'_, '_> {
         if self.run.log.len() < self.log.len() {
             self.log.clone_from(&self.run.log);
             self.stem_len = stem_len;
+            self.last_success = self.run.total_work();
         }
     }
 
     fn has_work_left(&self) -> bool {
-        self.run.total_work() < self.work_limit
+        let work = self.run.total_work();
+        work < self.start + MAX_WORK && work < self.last_success + MAX_FRUITLESS_WORK
     }
 }
