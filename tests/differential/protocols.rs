@@ -5,6 +5,7 @@
 //! `WATERSHED_RANDOM` is the number of programs, and `WATERSHED_SEED` is the seed of the first one.
 //! With one program, the test prints it.
 
+mod rollback;
 mod sizes;
 
 use dedalus::program::{Fact, Program, Value};
@@ -184,6 +185,7 @@ fn check(protocol: &Protocol, seed: u64, mutation: Option<ReductionBug>) -> Repo
         let options = ExhaustiveOptions {
             reductions,
             head_start: (seed as usize % 2) << 18,
+            is_large: seed % 8 == 2,
             ..ExhaustiveOptions::DEFAULT
         };
         let asked =

@@ -12,6 +12,7 @@
 //! | [`system`] | applies moves to global states, and tests the properties |
 //! | [`coverability`] | skips states that have fewer messages or faults left than another one |
 //! | [`crate::reduction::dead`] | drops messages that can no longer have an effect |
+//! | [`rollback`] | redoes what rests on a wrong guess about such a message |
 //! | [`crate::reduction::renaming`] | merges states that differ only in names |
 //! | [`counterexample`] | turns a path of the search back into a run of the program |
 //!
@@ -31,13 +32,14 @@
 //!
 //! # Starting over
 //!
-//! The search has to guess which messages are dead. If it cannot confirm a guess, it discards its
-//! states and starts over, and `WATERSHED_LOG=info` shows why.
+//! The search has to guess which messages are dead. After a wrong guess, it [rolls back](rollback).
+//! Where it cannot, it discards its states and starts over. `WATERSHED_LOG=info` shows why.
 
 mod counterexample;
 mod coverability;
 mod moves;
 mod node_states;
+mod rollback;
 mod system;
 
 use crate::driver::{ResumableSearch, SearchEnd, next_pause};
@@ -47,6 +49,7 @@ use crate::reduction::{Reductions, Savings, symmetry};
 use dedalus::program::{Feature, Program};
 use dedalus::schedule::Schedule;
 use node_states::{NodeStates, RUNTIME_ERROR};
+use rollback::Savepoints;
 use search::checkpoint::{CheckpointReader, CheckpointWriter};
 use search::cover::{CoverSearch, StateStore};
 use search::explore::SearchProgress;
@@ -82,6 +85,9 @@ pub fn supports(feature: Feature) -> bool {
 /// Dead messages are first confirmed at this many states, and then whenever the number has doubled.
 const FIRST_CONFIRMATION: usize = 1 << 6;
 
+/// With fewer states, starting over costs too little to give up their paths.
+const MIN_STATES_FOR_ROLLBACK: usize = 1 << 10;
+
 /// The words of some states, by their numbers in the search.
 type FetchedStates = BTreeMap<u32, Vec<u32>>;
 
@@ -92,6 +98,8 @@ enum RestartReason {
     MessageRevived(PendingMessage),
     /// Messages were dropped as dead, and confirming that would be too expensive.
     TooManySteps,
+    /// A state has a violation, but a [`rollback`] has lost the path to it.
+    PathLost,
 }
 
 /// A search of all runs of a program for violations of its `never` properties.
@@ -106,6 +114,9 @@ pub struct SafetySearch<'p> {
     fetched_states: FetchedStates,
     /// The number of states at which dead messages are confirmed next.
     next_confirmation: usize,
+    savepoints: Savepoints,
+    /// The number of states from which a wrong guess leads to a [`rollback`].
+    min_states_for_rollback: usize,
     /// The work before the search last started over, in transitions.
     discarded_work: usize,
     /// How often the search has started, including the first time.
@@ -133,6 +144,8 @@ impl<'p> SafetySearch<'p> {
             cover,
             fetched_states: FetchedStates::new(),
             next_confirmation: FIRST_CONFIRMATION,
+            savepoints: Savepoints::default(),
+            min_states_for_rollback: MIN_STATES_FOR_ROLLBACK,
             discarded_work: 0,
             searches: 1,
         }
@@ -147,6 +160,12 @@ impl<'p> SafetySearch<'p> {
         node_states.avoids_premature = node_states.system.steps.opening_windows().next().is_some()
             && crate::liveness::obstacle(node_states.system.program).is_none();
         self
+    }
+
+    /// Treats even a small search as a large one, so that tests can exercise its rollbacks.
+    #[must_use]
+    pub fn as_if_large(self) -> Self {
+        SafetySearch { min_states_for_rollback: 0, ..self }
     }
 
     /// The unreduced transition system, whose local steps the search takes.
@@ -226,31 +245,38 @@ impl<'p> SafetySearch<'p> {
             && self.cover.is_between_rounds()
     }
 
-    /// Checks that all dropped messages are dead. Otherwise, returns why the search must start
-    /// over.
-    fn confirm_dead_messages(&mut self) -> Result<Option<RestartReason>, Bound> {
+    /// Returns whether all dropped messages are dead. Otherwise, rolls back or starts over.
+    fn confirm_dead_messages(&mut self, store: &mut dyn StateStore) -> Result<bool, Bound> {
         let node_states = &mut self.move_system.node_states;
         let max_steps = node_states.max_noted_steps();
-        let Some(dead) = &mut node_states.dead else { return Ok(None) };
+        let Some(dead) = &mut node_states.dead else { return Ok(true) };
 
         if dead.known_steps() > max_steps {
             tracing::info!(max_steps, "no longer dropping dead messages: too many local steps");
-            let has_dropped = dead.has_dropped();
+            let has_dropped = dead.guess_count() > 0;
             node_states.dead = None;
-            return Ok(if has_dropped { Some(RestartReason::TooManySteps) } else { None });
+            if has_dropped {
+                self.start_over(store, RestartReason::TooManySteps);
+            }
+            return Ok(!has_dropped);
         }
 
-        let Some(revived) = dead.find_revived(&mut node_states.system.steps)? else {
-            return Ok(None);
+        let Some((guess, revived)) = dead.find_revived(&mut node_states.system.steps)? else {
+            return Ok(true);
         };
-        dead.forget_guesses();
-        Ok(Some(RestartReason::MessageRevived(revived)))
+        if self.may_roll_back() {
+            self.roll_back(guess);
+        } else {
+            self.start_over(store, RestartReason::MessageRevived(revived));
+        }
+        Ok(false)
     }
 
     fn start_over(&mut self, store: &mut dyn StateStore, reason: RestartReason) {
         self.log_restart(reason);
         self.discarded_work = self.progress().transitions;
         self.searches += 1;
+        self.savepoints = Savepoints::default();
         self.move_system.clear();
         self.cover = self.move_system.start_search();
         store.clear();
@@ -270,6 +296,10 @@ impl<'p> SafetySearch<'p> {
                 discarded_states,
                 "the safety search starts over: there are too many local steps to confirm that \
                  the dropped messages are dead"
+            ),
+            RestartReason::PathLost => tracing::info!(
+                discarded_states,
+                "the safety search starts over: it needs the path to a violation"
             ),
         }
     }
@@ -315,14 +345,14 @@ impl ResumableSearch for SafetySearch<'_> {
 
         let is_complete = self.cover.is_complete();
         if is_complete || self.is_confirmation_due() {
-            let restart = self.confirm_dead_messages()?;
-            self.next_confirmation = 2 * self.cover.states();
-            if let Some(reason) = restart {
-                self.start_over(store, reason);
-            } else if is_complete {
+            let states = self.cover.states();
+            let are_guesses_right = self.confirm_dead_messages(store)?;
+            self.next_confirmation = 2 * states;
+            if are_guesses_right && is_complete {
                 return Ok(Some(SearchEnd::Complete));
             }
         }
+        self.add_savepoint();
 
         // A single state can take very long, so the round can pause.
         let node_states = &mut self.move_system.node_states;
@@ -333,9 +363,16 @@ impl ResumableSearch for SafetySearch<'_> {
         let node_states = &mut self.move_system.node_states;
         let is_pause = node_states.total_work() > node_states.pause_at;
         node_states.pause_at = usize::MAX;
+
+        if self.savepoints.has_lost_paths && !self.cover.violations.is_empty() {
+            self.min_states_for_rollback = usize::MAX;
+            self.start_over(store, RestartReason::PathLost);
+            return Ok(None);
+        }
+
         match result {
             Err(SearchStop::Limit(Bound::Transitions)) if is_pause => {
-                node_states.check_limits()?;
+                self.move_system.node_states.check_limits()?;
                 Ok(None)
             }
             result => result.map(|()| None),
@@ -369,6 +406,7 @@ impl ResumableSearch for SafetySearch<'_> {
         self.move_system.save(to)?;
         to.put(&self.cover)?;
         to.put(&self.next_confirmation)?;
+        to.put(&(&self.savepoints, self.min_states_for_rollback))?;
         to.put(&self.discarded_work)?;
         to.put(&self.searches)
     }
@@ -377,6 +415,7 @@ impl ResumableSearch for SafetySearch<'_> {
         self.move_system.restore(from)?;
         self.cover = from.get()?;
         self.next_confirmation = from.get()?;
+        (self.savepoints, self.min_states_for_rollback) = from.get()?;
         self.discarded_work = from.get()?;
         self.searches = from.get()?;
         Ok(())

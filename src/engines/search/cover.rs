@@ -348,6 +348,31 @@ impl CoverSearch {
         }
     }
 
+    /// Returns the lowest number of a state that waits to be expanded, or that of the next state if
+    /// there is none. All earlier states have been expanded or were covered.
+    ///
+    /// This reads only the front of each queue, so the search must not use [`Self::expand_again`].
+    pub fn first_waiting(&self) -> u32 {
+        let fronts = self.queues.values().filter_map(VecDeque::front);
+        fronts.chain(self.block.states.first()).fold(number(self.states()), |a, &b| a.min(b))
+    }
+
+    /// Queues all states from this number on, expanded or not, because the system may now have
+    /// other successors for them. The search must be between rounds.
+    pub fn expand_again_from(&mut self, first: u32) {
+        let first = first.min(self.first_waiting());
+        self.queues.clear();
+        self.block = Block { stride: STRIDE, ..Block::default() };
+        self.urgent.clear();
+        self.waiting = 0;
+        for state in first..number(self.states()) {
+            self.enqueue(state, FIRST_PRIORITY);
+            if self.loops.contains_key(&state) {
+                self.urgent.push(state);
+            }
+        }
+    }
+
     /// The number of stored states. It includes those that were covered later.
     pub fn states(&self) -> usize {
         self.states.len()

@@ -28,7 +28,8 @@ pub struct ExhaustiveOptions {
     /// searches that race it run even on small programs.
     pub head_start: usize,
     /// For tests: whether to use from the start what only pays off in a large search
-    /// ([`explorer::liveness::FairSearchOptions::is_large`]).
+    /// ([`explorer::liveness::FairSearchOptions::is_large`],
+    /// [`explorer::safety::SafetySearch::as_if_large`]).
     pub is_large: bool,
 }
 

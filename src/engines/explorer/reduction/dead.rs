@@ -27,8 +27,8 @@
 //! **Guess and check.** Which local states follow is known only after the search. So the search
 //! guesses from the steps that it has seen so far, and notes each message that it drops. Then
 //! [`DeadMessages::find_revived`] tests them again with all steps of the search. If one is not dead
-//! after all, the search starts over, and now guesses from more steps. If all are dead, the search
-//! is *confirmed*.
+//! after all, the search does again what it has done since that guess, and now guesses from more
+//! steps. If all are dead, the search is *confirmed*.
 //!
 //! **A confirmed search misses nothing.** By induction, each run of the program has a run of the
 //! search with the same local steps, whose buffers lack only dead messages. If the program delivers
@@ -227,35 +227,37 @@ impl DeadMessages {
         Ok(pruned)
     }
 
-    /// Returns a dropped message that is not dead with the steps that are known now. If there is
-    /// one, the search must call [`Self::forget_guesses`] and start over.
+    /// Returns the first guess that the steps which are known now refute, with its index. If there
+    /// is one, the search must call [`Self::forget_guesses`], and redo all that rests on those.
     ///
     /// # Errors
     /// Returns an error if a limit on time or memory is reached.
     pub(crate) fn find_revived(
         &mut self,
         steps: &mut LocalSteps,
-    ) -> Result<Option<PendingMessage>, Bound> {
+    ) -> Result<Option<(usize, PendingMessage)>, Bound> {
         self.epoch += 1;
         for index in 0..self.dropped.len() {
             let message = self.dropped[index];
             if !self.is_dead(steps, message)? {
                 plant_bug!(self.mutation, ReductionBug::Unconfirmed, continue);
-                return Ok(Some(message));
+                return Ok(Some((index, message)));
             }
         }
         Ok(None)
     }
 
-    /// Forgets which messages were dropped, but keeps the steps, so the next guesses are better.
-    pub(crate) fn forget_guesses(&mut self) {
-        self.dropped.clear();
-        self.dropped_set.clear();
+    /// Forgets the guesses from this index on, but keeps the steps, so the next guesses are better.
+    pub(crate) fn forget_guesses(&mut self, first: usize) {
+        for message in self.dropped.drain(first..) {
+            self.dropped_set.remove(&message);
+        }
         self.pruned.clear();
     }
 
-    pub(crate) fn has_dropped(&self) -> bool {
-        !self.dropped.is_empty()
+    /// The number of guesses so far, each of which has dropped one message in one local state.
+    pub(crate) fn guess_count(&self) -> usize {
+        self.dropped.len()
     }
 
     /// The number of distinct messages that were dropped in some local state.

@@ -24,6 +24,10 @@ pub enum ReductionBug {
     DeadAfterRestart,
     /// Symmetric images of known steps do not count among the steps that can revive a message.
     DeadImages,
+    /// A rollback expands no state again.
+    RollbackStates,
+    /// A rollback keeps the moves that rest on wrong guesses.
+    RollbackTables,
     /// Properties are not tested on all snapshots along silent paths.
     SilentUnseen,
     /// A step counts as silent although history rules may notice when it is taken.

@@ -167,6 +167,14 @@ impl NodeStates<'_> {
         Ok(())
     }
 
+    /// Forgets the summaries that were computed since the table had this many moves.
+    pub(super) fn truncate_moves(&mut self, count: usize) {
+        self.moves.last_steps.truncate(count);
+        for entry in &mut self.entries {
+            entry.summary.take_if(|summary| summary.moves.start as usize >= count);
+        }
+    }
+
     /// Visits the node states on the silent paths from `start` breadth first, up to the limits on
     /// node states and snapshots.
     ///

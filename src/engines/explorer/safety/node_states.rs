@@ -222,7 +222,18 @@ impl<'p> NodeStates<'p> {
     /// Forgets all node states, whose buffers depend on which messages were taken to be dead.
     pub(super) fn clear(&mut self) {
         self.work = 0;
+        if let Some(dead) = &mut self.dead {
+            dead.forget_guesses(0);
+        }
         self.forget();
+    }
+
+    /// Forgets the steps that were listed since the table had this many.
+    pub(super) fn truncate_steps(&mut self, count: usize) {
+        self.steps.truncate(count);
+        for entry in &mut self.entries {
+            entry.steps.take_if(|steps| steps.start as usize >= count);
+        }
     }
 
     /// With a single node, a node state is a whole state, which the search expands only once. The

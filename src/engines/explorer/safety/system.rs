@@ -85,6 +85,16 @@ impl<'p> MoveSystem<'p> {
         self.appended_buffers.clear();
     }
 
+    /// The same for what was added since there were this many guesses, steps and moves.
+    pub(super) fn forget_since(&mut self, guesses: usize, steps: usize, moves: usize) {
+        if let Some(dead) = &mut self.node_states.dead {
+            dead.forget_guesses(guesses);
+        }
+        self.node_states.truncate_steps(steps);
+        self.node_states.truncate_moves(moves);
+        self.appended_buffers.clear();
+    }
+
     /// The number of bytes that the tables may allocate at their next growth.
     pub(super) fn table_growth(&self) -> usize {
         self.node_states.growth()

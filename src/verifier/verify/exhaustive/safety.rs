@@ -20,7 +20,10 @@ pub(super) fn start<'d>(
     storage: &mut Storage<'_>,
 ) -> Driver<SafetySearch<'d>> {
     let Task { program, options, budget, .. } = task;
-    let search = SafetySearch::new(program, &budget.search_share(), options.reductions);
+    let mut search = SafetySearch::new(program, &budget.search_share(), options.reductions);
+    if options.is_large {
+        search = search.as_if_large();
+    }
     let checkpoint_identity = (program, options, windows);
     Driver::new(search.with_windows(windows), &checkpoint_identity, storage)
 }
