@@ -260,8 +260,8 @@ struct Control {
     needs_warm_up: bool,
     is_warmed_up: bool,
     uses_symmetry: bool,
-    /// Whether judging the loops has paused, so that there is work left although no state waits.
-    has_paused_judging: bool,
+    /// Whether [`FairSearch::conclude`] has had to leave work for later, although no state waits.
+    has_paused_conclusion: bool,
     /// The number of states at which [`FairSearch::review`] is next called.
     next_review: usize,
     reduced_states: Vec<ReducedState>,
@@ -508,7 +508,9 @@ impl<'p> FairSearch<'p> {
     fn confirm_reductions(&mut self, store: &mut dyn StateStore) -> Result<(), SearchStop> {
         let mut stems = StoredStems::new(&self.cover, store);
         let mut unjustified = Vec::new();
-        for chunk in self.control.reduced_states.chunks(FETCHED_AT_ONCE) {
+        // The test of an eager step learns steps from the state after it. So along a chain of them,
+        // going backward learns in one pass what would otherwise take a pass for each.
+        for chunk in self.control.reduced_states.chunks(FETCHED_AT_ONCE).rev() {
             unjustified.extend(unjustified_states(&mut self.stems.tables, &mut stems, chunk)?);
         }
         if unjustified.is_empty() {
@@ -570,7 +572,11 @@ impl<'p> FairSearch<'p> {
         self.confirm_reductions(store)?;
         let tables = &mut self.stems.tables;
         let has_requeued_states = !self.cover.is_complete();
-        if has_requeued_states || tables.has_new_steps() {
+        if has_requeued_states {
+            return Ok(None);
+        }
+        if tables.has_new_steps() {
+            self.control.has_paused_conclusion = true;
             return Ok(None);
         }
 
@@ -589,7 +595,7 @@ impl<'p> FairSearch<'p> {
                 if self.stems.tables.learned.work > pause_at =>
             {
                 tracing::debug!(work = pause_at, "judging the loops pauses for other jobs");
-                self.control.has_paused_judging = true;
+                self.control.has_paused_conclusion = true;
                 Ok(None)
             }
             Err(stop) => Err(stop),
@@ -641,7 +647,7 @@ fn unjustified_states(
 
     // The others may need new answers, which only one thread can compute.
     let mut unjustified = Vec::new();
-    for UncoveredState { index, state } in chunks.into_iter().flatten() {
+    for UncoveredState { index, state } in chunks.into_iter().flatten().rev() {
         let note = tables.steps.list(reduced_states[*index].note).to_vec();
         if !TableAccess::Write(tables).is_justified(state, ExpansionNote::decode(&note))? {
             unjustified.push(ids[*index]);
@@ -668,7 +674,7 @@ impl ResumableSearch for FairSearch<'_> {
     }
 
     fn may_pause(&self) -> bool {
-        let has_work = self.cover.frontier() > 0 || self.control.has_paused_judging;
+        let has_work = self.cover.frontier() > 0 || self.control.has_paused_conclusion;
         self.options.repeats_messages || (has_work && self.cover.is_between_rounds())
     }
 

@@ -43,8 +43,8 @@ use std::ops::Range;
 /// Otherwise, a program that resends ever more facts would keep all other jobs waiting.
 const UNCHARGED_MESSAGES: usize = 64;
 
-/// Testing whether this many due copies are dead takes about as long as a transition.
-const DEAD_TESTS_PER_TRANSITION: usize = 8;
+/// The cost of testing whether a due copy is dead, and of interning it.
+const LOOKUPS_PER_COPY: usize = 4;
 
 /// How much the search remembers about lasting messages.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -230,7 +230,7 @@ impl FairTables<'_> {
         base: Configuration,
         buffer: BufferDraft,
     ) -> Result<ConfigurationId, SearchStop> {
-        self.steps.table.buffer_work += buffer.due.len() / DEAD_TESTS_PER_TRANSITION;
+        self.steps.charge_lookups(LOOKUPS_PER_COPY * buffer.due.len());
 
         let mut due = Vec::with_capacity(buffer.due.len());
         for copy in buffer.due {
@@ -300,12 +300,9 @@ impl FairTables<'_> {
         occupied.dedup();
 
         for copy in due {
-            let its_channel = channel_of(copy);
-            let ranks_ahead = occupied
-                .iter()
-                .filter(|&&(channel, rank)| channel == its_channel && rank < copy.rank)
-                .count();
-            copy.rank = number(ranks_ahead);
+            let channel = channel_of(copy);
+            let position_of = |rank| occupied.partition_point(|&slot| slot < (channel, rank));
+            copy.rank = number(position_of(copy.rank) - position_of(0));
         }
     }
 

@@ -239,8 +239,10 @@ impl DeadGuesses {
         // its status has to wait until the end.
         let mut has_cycle = false;
         let mut postponed = Vec::new();
+        let mut lookups = 0;
 
         while let Some(top) = stack.last_mut() {
+            lookups += 1;
             let Frame { local, steps_tried } = *top;
             top.steps_tried += 1;
 
@@ -257,6 +259,7 @@ impl DeadGuesses {
                 || (is_first_visit && !steps.ignores(local, start.message)?);
             if is_alive {
                 self.statuses.extend(stack.iter().map(|frame| (key(frame.local), Status::Alive)));
+                steps.charge_lookups(lookups);
                 return Ok(Status::Alive);
             }
 
@@ -280,6 +283,7 @@ impl DeadGuesses {
         }
 
         self.statuses.extend(postponed.into_iter().map(|local| (key(local), Status::SeemsDead)));
+        steps.charge_lookups(lookups);
         Ok(Status::SeemsDead)
     }
 }

@@ -68,7 +68,7 @@ mod payoff;
 mod persistent;
 mod uniqueness;
 
-pub(super) use commutation::Commutation;
+pub(super) use commutation::{Commutation, CommutedSteps};
 
 use dedalus::program::Feature;
 

@@ -35,6 +35,10 @@ const MIN_STATES_FOR_LOOPS: usize = 1 << 10;
 /// warm-up, in which random runs fill the table of steps.
 const MAX_COLD_STARTS: usize = 2;
 
+/// A search in which at most this many states wait follows little more than one run. A warm-up
+/// would find many steps that it never needs, and its tests would have to go through them.
+const MAX_NARROW_FRONTIER: usize = 4;
+
 /// Why the search discards its states. The log has the text of the `Display` implementation.
 #[derive(Debug, Clone, Copy)]
 enum RestartReason<'p> {
@@ -200,11 +204,12 @@ impl FairSearch<'_> {
         }
 
         // Either restart below runs the warm-up, unless an earlier start has.
-        self.control.needs_warm_up = true;
+        self.control.needs_warm_up |= self.cover.frontier() > MAX_NARROW_FRONTIER;
         if !self.control.uses_symmetry && self.symmetry_pays() {
+            self.control.needs_warm_up = true;
             self.control.uses_symmetry = true;
             self.request_restart(RestartReason::SymmetryEnabled);
-        } else if !self.control.is_warmed_up {
+        } else if self.control.needs_warm_up && !self.control.is_warmed_up {
             self.request_restart(RestartReason::WarmUpNeeded);
         }
 

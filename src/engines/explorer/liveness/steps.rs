@@ -41,6 +41,9 @@ const STEPS_PER_BUDGET_CHECK: usize = 64;
 /// Adding this many local steps to their table takes about as long as a transition.
 const STEPS_PER_TRANSITION: usize = 2;
 
+/// So does looking up this many steps or messages.
+const LOOKUPS_PER_TRANSITION: usize = 32;
+
 /// A local state of a node, and what the search knows about it.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(super) struct LocalStateInfo {
@@ -141,8 +144,8 @@ pub(super) struct StepTable {
     pub known: Vec<StepId>,
     /// What each node has been seen to send and receive.
     pub activities: Vec<Activity>,
-    /// The work of going through long buffers, in transitions.
-    pub buffer_work: usize,
+    /// See [`Steps::charge_lookups`].
+    lookup_work: usize,
 }
 
 /// The local steps of a program, which are evaluated on demand.
@@ -349,9 +352,15 @@ impl Steps<'_> {
         Ok(id)
     }
 
-    /// The work of computing all steps so far and what they leave in flight, in transitions.
+    /// Counts the work of one computation that goes through the tables. A short one is free,
+    /// because the transition that needs it pays for it.
+    pub(super) fn charge_lookups(&mut self, count: usize) {
+        self.table.lookup_work += count / LOOKUPS_PER_TRANSITION;
+    }
+
+    /// The work of computing all steps so far and of going through them, in transitions.
     pub(super) fn evaluation_work(&self) -> usize {
-        let on_table = self.table.steps.len() / STEPS_PER_TRANSITION + self.table.buffer_work;
+        let on_table = self.table.steps.len() / STEPS_PER_TRANSITION + self.table.lookup_work;
         self.system.steps.charged_work() + on_table
     }
 

@@ -18,7 +18,7 @@ use super::dead::DeadGuesses;
 use super::ids::{ConfigurationId, List, LocalRef, MessageId, RelationSubset, StepId};
 use super::messages::{IncomingChannel, Mail};
 use super::monotonicity::needs_every_snapshot;
-use super::partial_order::{self, Commutation};
+use super::partial_order::{self, Commutation, CommutedSteps};
 use super::repetition::unordered_messages;
 use super::steps::Steps;
 use super::transitions::Transition;
@@ -172,9 +172,8 @@ pub(super) struct SearchMemory {
     /// For each node, whether it has got an early fact: a message that is stored as soon as it is
     /// sent.
     pub has_early_facts: Vec<bool>,
-    /// For each node, the number of steps that became known in a test of whether steps commute, and
-    /// not because the search took them.
-    pub commuted_steps: Vec<usize>,
+    /// For each node, what the tests of whether steps commute have made known.
+    pub commuted_steps: Vec<CommutedSteps>,
     /// The work so far, which counts against `--max-transitions`. A unit is the computation of one
     /// [`Transition`], or something of similar cost.
     pub work: usize,
@@ -231,7 +230,7 @@ impl<'p> FairTables<'p> {
             lasting_relations: repeated_relations.clone(),
             repeated_relations,
             has_early_facts: vec![false; node_count],
-            commuted_steps: vec![0; node_count],
+            commuted_steps: vec![CommutedSteps::default(); node_count],
             ..SearchMemory::default()
         };
         FairTables {

@@ -33,16 +33,17 @@ use crate::liveness::tables::FairTables;
 use crate::reduction::ReductionBug;
 use dedalus::plant_bug;
 use dedalus::program::NodeId;
-use rustc_hash::FxHashSet;
+use rustc_hash::{FxHashMap, FxHashSet};
 use search::system::SearchStop;
 use serde::{Deserialize, Serialize};
 
 /// The maximum number of [`Position`]s that one test visits.
 const MAX_POSITIONS: usize = 2_000;
 
-/// All tests together may make this many steps of a node known, and [`COMMUTED_PER_SEARCHED_STEP`]
-/// more for each step that the search itself has found. The test ignores how many copies there are,
-/// so at a node that counts messages it would otherwise find new steps forever.
+/// All tests together may make this many steps from new local states of a node known, and
+/// [`COMMUTED_PER_SEARCHED_STEP`] more for each step that the search itself has found. The test
+/// ignores how many copies there are, so at a node that counts messages it would otherwise find new
+/// local states forever.
 const COMMUTED_STEPS_ALLOWANCE: usize = 2_000;
 const COMMUTED_PER_SEARCHED_STEP: usize = 4;
 
@@ -50,6 +51,9 @@ const COMMUTED_PER_SEARCHED_STEP: usize = 4;
 /// on one path, because the local state probably grows without end, and each further step would be
 /// slower than the last.
 const MAX_LIMITED_INPUTS: usize = 64;
+
+/// The cost of finding out whether a message is a rival, and of its diamond.
+const LOOKUPS_PER_MESSAGE: usize = 3;
 
 /// The question whether receiving `message` in `local` commutes with all its rivals.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -64,12 +68,49 @@ pub(crate) struct Commutation {
     pub(super) has_message_faults: bool,
 }
 
+/// Counts the steps of a node that became known in a test, and not because the search took them.
+#[derive(Debug, Clone, Copy, Default, Serialize, Deserialize)]
+pub(crate) struct CommutedSteps {
+    all: usize,
+    /// Those that start in a local state which had no known step before their test.
+    from_new_states: usize,
+}
+
 /// Where a sequence of rivals has taken the node.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 struct Position {
     local: LocalRef,
     /// The [unique](super::uniqueness) messages that it has received, which cannot come again.
     consumed: List<MessageId>,
+}
+
+/// The positions that a test has visited, or is going to.
+#[derive(Default)]
+struct Visited {
+    positions: FxHashSet<Position>,
+    /// For each local state, the smallest set of messages that its positions have consumed.
+    least_consumed: FxHashMap<LocalRef, List<MessageId>>,
+}
+
+impl Visited {
+    /// Adds a position, and returns whether it needs a test.
+    ///
+    /// It needs none if another has the same local state and has consumed a subset of its messages.
+    /// That one has all its rivals, and the same holds after each of them. Otherwise, a register
+    /// that keeps the greatest of n writes would have a position for each subset of them.
+    fn insert(&mut self, steps: &Steps<'_>, position: Position) -> bool {
+        let Position { local, consumed } = position;
+        let Some(least) = self.least_consumed.get_mut(&local) else {
+            self.least_consumed.insert(local, consumed);
+            return self.positions.insert(position);
+        };
+
+        let is_subsumed = steps.list(*least).iter().all(|&it| steps.contains(consumed, it));
+        if steps.list(consumed).len() < steps.list(*least).len() {
+            *least = consumed;
+        }
+        !is_subsumed && self.positions.insert(position)
+    }
 }
 
 impl FairTables<'_> {
@@ -92,8 +133,11 @@ impl FairTables<'_> {
             return Ok(None);
         }
 
+        self.check_work()?;
+
         let start = Position { local, consumed: List::EMPTY };
-        let mut visited = FxHashSet::from_iter([start]);
+        let mut visited = Visited::default();
+        visited.insert(&self.steps, start);
         // Each position comes with the number of limited inputs on the path to it.
         let mut stack = vec![(start, 0)];
         let mut skipped_steps = Vec::new();
@@ -102,7 +146,7 @@ impl FairTables<'_> {
             let here = Commutation { local: position.local, ..question };
             let rivals = self.rivals_if_commuting(here, position.consumed, &mut skipped_steps)?;
             let Some(rivals) = rivals else { return Ok(None) };
-            if visited.len() > MAX_POSITIONS || inputs > MAX_LIMITED_INPUTS {
+            if visited.positions.len() > MAX_POSITIONS || inputs > MAX_LIMITED_INPUTS {
                 return Ok(None);
             }
 
@@ -112,25 +156,38 @@ impl FairTables<'_> {
                     continue;
                 }
                 let next = self.position_after(position, rival);
-                if visited.insert(next) {
+                if visited.insert(&self.steps, next) {
                     let is_limited_input = !self.steps[rival].used_counters.is_empty();
                     stack.push((next, if is_limited_input { inputs + 1 } else { inputs }));
                 }
             }
         }
 
-        let known_before = self.steps.table.known.len();
-        for step in skipped_steps {
-            self.steps.learn(step);
-        }
-        self.learned.commuted_steps[node] += self.steps.table.known.len() - known_before;
+        self.learn_skipped_steps(node, &skipped_steps);
         Ok(Some(self.steps.intern_mail(&sent)))
     }
 
+    fn learn_skipped_steps(&mut self, node: NodeId, skipped_steps: &[StepId]) {
+        let mut new_states = FxHashSet::default();
+        let counts = &mut self.learned.commuted_steps[node];
+        for &step in skipped_steps {
+            let StepInfo { from, is_known, .. } = self.steps[step];
+            if is_known {
+                continue;
+            }
+            if self.steps.local(from).known_steps.is_empty() {
+                new_states.insert(from);
+            }
+            self.steps.learn(step);
+            counts.all += 1;
+            counts.from_new_states += usize::from(new_states.contains(&from));
+        }
+    }
+
     fn has_commuted_too_many_steps(&self, node: NodeId) -> bool {
-        let commuted = self.learned.commuted_steps[node];
-        let searched = self.learned.cycles.analyzed_steps_of(node).saturating_sub(commuted);
-        commuted > COMMUTED_STEPS_ALLOWANCE + COMMUTED_PER_SEARCHED_STEP * searched
+        let CommutedSteps { all, from_new_states } = self.learned.commuted_steps[node];
+        let searched = self.learned.cycles.analyzed_steps_of(node).saturating_sub(all);
+        from_new_states > COMMUTED_STEPS_ALLOWANCE + COMMUTED_PER_SEARCHED_STEP * searched
     }
 
     fn position_after(&mut self, position: Position, rival: StepId) -> Position {
@@ -252,6 +309,8 @@ impl FairTables<'_> {
         let Commutation { local, counters, message: withheld, available, .. } = question;
         let mut messages = self.steps.list(available).to_vec();
         messages.retain(|&message| message != withheld && !self.steps.contains(consumed, message));
+
+        self.steps.charge_lookups(LOOKUPS_PER_MESSAGE * messages.len());
 
         let idle = (StepAction::Evaluate, List::EMPTY);
         let mut receptions = vec![idle];

@@ -59,6 +59,7 @@ use super::look_ahead::LookAhead;
 use crate::liveness::configurations::Configuration;
 use crate::liveness::ids::{ConfigurationId, List, MessageId, TransitionId};
 use crate::liveness::messages::{Activity, Mail, MessageInfo};
+use crate::liveness::moves::ClosureSummary;
 use crate::liveness::states::GlobalState;
 use crate::liveness::tables::{FairTables, TableAccess, TableQuery};
 use crate::liveness::transitions::{Transition, TransitionKind};
@@ -69,8 +70,15 @@ use search::system::SearchStop;
 use semantics::mechanism::Mechanism;
 use stepper::system::asynchronous::adversary::FaultCounts;
 
+/// Each visit of the look-ahead to the node repeats the commutation test with more messages. After
+/// this many, it [leaps](LookAhead::leap) ahead.
+const VISITS_BEFORE_LEAP: usize = 4;
+
+/// With at most this many messages in flight, listing all moves costs less than a test.
+const FEW_MESSAGES: usize = 3;
+
 impl TableAccess<'_, '_> {
-    /// Returns the first eager transition of a state, if it has one.
+    /// Returns the first eager transition of a state, unless there is none or it would save nothing.
     pub(crate) fn find_eager_transition(
         &mut self,
         state: &GlobalState,
@@ -80,12 +88,40 @@ impl TableAccess<'_, '_> {
                 self.ask(TableQuery::EagerCandidates { configuration })?;
             for index in 0..self.steps.list(candidates).len() {
                 let transition = self.steps.list(candidates)[index];
+                if self.is_only_move(state, transition)? {
+                    return Ok(None);
+                }
                 if self.is_eager(state, transition)? {
                     return Ok(Some(transition));
                 }
             }
         }
         Ok(None)
+    }
+
+    /// Returns whether it is easy to see that the search would take no other move anyway, as in a
+    /// long exchange of requests and replies.
+    fn is_only_move(
+        &mut self,
+        state: &GlobalState,
+        transition: TransitionId,
+    ) -> Result<bool, SearchStop> {
+        let in_flight = state.nodes.iter().map(|&it| self.due(it).len() + self.lasting(it).len());
+        if in_flight.sum::<usize>() > FEW_MESSAGES {
+            return Ok(false);
+        }
+
+        let mut is_move = false;
+        for &configuration in &state.nodes {
+            let summary: ClosureSummary =
+                self.ask_struct(TableQuery::ClosureSummary { configuration })?;
+            match self.steps.list(summary.moves) {
+                [] => {}
+                &[only] if only == transition => is_move = true,
+                _ => return Ok(false),
+            }
+        }
+        Ok(is_move)
     }
 
     /// Tests the four conditions at the top of this file.
@@ -145,8 +181,13 @@ impl TableAccess<'_, '_> {
 
         let mut look_ahead = LookAhead::starting_after(self, state, node)?;
         look_ahead.available[node.index()] = question.available;
+        let mut visits = 0;
         while let Some(sender) = look_ahead.next_sender() {
             let mail = if sender == node {
+                visits += 1;
+                if visits == VISITS_BEFORE_LEAP {
+                    look_ahead.leap(self, state, question.message)?;
+                }
                 let available = look_ahead.available[node.index()];
                 match self.ask_mail_if_commuting(Commutation { available, ..question })? {
                     Some(mail) => mail,

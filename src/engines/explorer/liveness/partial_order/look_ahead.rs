@@ -12,7 +12,7 @@
 use crate::liveness::configurations::Configuration;
 use crate::liveness::counters::CounterSet;
 use crate::liveness::ids::{ConfigurationId, List, LocalRef, MessageId, StepId};
-use crate::liveness::messages::{Mail, MessagesTo};
+use crate::liveness::messages::{Mail, MessageInfo, MessagesTo};
 use crate::liveness::states::GlobalState;
 use crate::liveness::tables::{FairTables, TableAccess, TableQuery};
 use crate::reduction::ReductionBug;
@@ -79,6 +79,30 @@ impl LookAhead {
         }
     }
 
+    /// Makes available at once what a long exchange of messages would add one visit at a time,
+    /// except for the messages on the channel of `withheld`.
+    ///
+    /// The result is not memoized, so this only pays if many visits remain. The iteration still
+    /// goes on to a fixed point, which makes it right whatever is added here.
+    pub(super) fn leap(
+        &mut self,
+        access: &mut TableAccess<'_, '_>,
+        state: &GlobalState,
+        withheld: MessageId,
+    ) -> Result<(), SearchStop> {
+        let tables = access.write()?;
+        let locals = Vec::from_iter(state.nodes.iter().map(|&node| tables[node].local));
+        let counters = tables[state.nodes[0]].counters;
+        let &MessageInfo { to, channel, .. } = tables.steps.message(withheld);
+        let can_arrive =
+            |it: &MessageInfo| channel.is_none() || (it.to, it.channel) != (to, channel);
+
+        let mut sent = tables.follow_known_steps(&locals, counters, &self.available, can_arrive)?;
+        sent.retain(|&message| can_arrive(tables.steps.message(message)));
+        let mail = tables.steps.intern_mail(&sent);
+        self.make_available(access, mail)
+    }
+
     /// Makes mail available to its addressees. Those to which it is new need another visit.
     pub(super) fn make_available(
         &mut self,
@@ -140,23 +164,45 @@ impl FairTables<'_> {
         counters: CounterSet,
         available: List<MessageId>,
     ) -> Result<Mail, SearchStop> {
+        let node = self.steps.local(local).node;
+        let is_sent_to_itself = |message: &MessageInfo| message.is_sent_by_addressee;
+        let mut sent =
+            self.follow_known_steps(&[local], counters, &[available], is_sent_to_itself)?;
+        sent.retain(|&message| self.steps.message(message).to != node);
+        Ok(self.steps.intern_mail(&sent))
+    }
+
+    /// Returns the further messages and timers that paths of known steps from some local states
+    /// send. The steps may receive the `available` messages, offers, and those sent messages that
+    /// pass the test `can_arrive`.
+    fn follow_known_steps(
+        &mut self,
+        locals: &[LocalRef],
+        counters: CounterSet,
+        available: &[List<MessageId>],
+        can_arrive: impl Fn(&MessageInfo) -> bool,
+    ) -> Result<Vec<MessageId>, SearchStop> {
+        self.check_work()?;
         let steps = &self.steps;
-        let node = steps.local(local).node;
         let mut is_in_flight = vec![false; steps.table.messages.len()];
-        for &message in steps.list(available) {
+        for &message in available.iter().flat_map(|&set| steps.list(set)) {
             is_in_flight[message] = true;
         }
-        let mut visited = FxHashSet::from_iter([local]);
-        let mut worklist = steps.local(local).known_steps.clone();
+        let mut is_sent = is_in_flight.clone();
+        let mut visited = FxHashSet::from_iter(locals.iter().copied());
+        let known_steps = |&local: &LocalRef| &steps.local(local).known_steps;
+        let mut worklist: Vec<StepId> = locals.iter().flat_map(known_steps).copied().collect();
         // For each message that is not in flight, the steps to try again once it is.
         let mut waiting_for: FxHashMap<MessageId, Vec<StepId>> = FxHashMap::default();
         let mut sent = Vec::new();
+        let mut lookups = 0;
 
         while let Some(step) = worklist.pop() {
+            lookups += 1;
             let is_missing =
                 |&message: &MessageId| !is_in_flight[message] && !steps.message(message).is_offer();
             if let Some(missing) = steps.inbox(step).iter().copied().find(is_missing) {
-                if steps.message(missing).is_sent_by_addressee {
+                if can_arrive(steps.message(missing)) {
                     waiting_for.entry(missing).or_default().push(step);
                 }
                 continue;
@@ -166,22 +212,25 @@ impl FairTables<'_> {
             }
 
             for message in steps.sent_and_timers(step) {
-                if !is_in_flight[message] {
+                if is_sent[message] {
+                    continue;
+                }
+                is_sent[message] = true;
+                sent.push(message);
+                if can_arrive(steps.message(message)) {
                     is_in_flight[message] = true;
                     worklist.extend(waiting_for.remove(&message).unwrap_or_default());
-                    if steps.message(message).to != node {
-                        sent.push(message);
-                    }
                 }
             }
             let target = steps[step].effect.to;
             if visited.insert(target) {
-                worklist.extend(&steps.local(target).known_steps);
+                worklist.extend(known_steps(&target));
             }
         }
 
+        self.steps.charge_lookups(lookups);
         self.steps.budget.check()?;
-        Ok(self.steps.intern_mail(&sent))
+        Ok(sent)
     }
 
     /// Returns the mail of all known steps of a node, from this value of its clock on.
