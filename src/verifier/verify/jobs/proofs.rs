@@ -63,6 +63,9 @@ pub(super) const PROOF_FOR_CERTIFICATE: JobKind = JobKind {
 /// While a search is still small, all rules of an attempt together get this many times its share.
 const TOTAL_PER_SHARE: u64 = 2;
 
+/// Beside a large search, they get as much work as the search has had, but at least this.
+const MIN_TOTAL_BESIDE_LARGE_SEARCH: u64 = 4_000_000;
+
 /// Works before the theorem, which still answers if this job returns nothing.
 struct CertificateProofJob;
 
@@ -182,6 +185,8 @@ impl ProofJob {
         if !request.clock.has_ended && request.clock.work < LARGE_SEARCH {
             // Some rules have a generous minimum, which would delay a search that is about to end.
             limits.total = TOTAL_PER_SHARE * work as u64;
+        } else if !request.clock.has_ended {
+            limits.total = MIN_TOTAL_BESIDE_LARGE_SEARCH.max(request.clock.work as u64);
         }
         limits
     }
