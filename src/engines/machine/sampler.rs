@@ -123,7 +123,7 @@ pub struct Sampler<'p> {
     run_count: usize,
     /// The number of steps of the latest run, without its rounds.
     last_walk_length: u32,
-    /// The length of the first run that has had more steps in its rounds than a usual walk can have.
+    /// The length of the first run whose rounds have had more steps than a usual walk can have.
     /// Later runs have to vary the order of the messages in such a long stretch too.
     long_run_length: Option<u32>,
     /// Whether some run has ended in a fair loop.
@@ -268,8 +268,8 @@ impl<'p> Sampler<'p> {
         self.extract_counterexamples(fair_loop.as_ref())
     }
 
-    /// Reacts to a run that was cut off before its loop. A constant can make all runs long, although
-    /// the instance has few facts.
+    /// Reacts to a run that was cut off before its loop. A constant can make all runs long,
+    /// although the instance has few facts.
     fn allow_longer_runs(&mut self) {
         if !self.has_closed_loop && self.run.max_steps < MAX_STEPS_FOR_LOOP {
             self.run.max_steps *= 2;

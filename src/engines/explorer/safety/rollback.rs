@@ -18,9 +18,9 @@
 //! expanded or covered like all others. But the tables no longer have the moves that led to them.
 //! So if the search meets a violation after a rollback, it starts over to find the path.
 //!
-//! Such a state is a reachable one with fewer messages in flight, unless channels are ordered. There
-//! it can lack a message from the middle of a queue, and lead to endless runs that the program does
-//! not have. So that search always starts over.
+//! Such a state is a reachable one with fewer messages in flight, unless channels are ordered.
+//! There it can lack a message from the middle of a queue, and lead to endless runs that the
+//! program does not have. So that search always starts over.
 
 use super::SafetySearch;
 use crate::reduction::ReductionBug;

@@ -415,8 +415,8 @@ impl<'f> Candidates<'f> {
     }
 }
 
-/// Returns whether applying a rule again can have an effect once a relation has changed. If its head
-/// merges, it reads the cells that it adds to.
+/// Returns whether applying a rule again can have an effect once a relation has changed. If its
+/// head merges, it reads the cells that it adds to.
 fn depends_on(program: &Program, rule: &Rule, relation: RelationId) -> bool {
     rule.reads().any(|read| read == relation)
         || (rule.head.relation == relation && program.relation(relation).lattice.is_some())

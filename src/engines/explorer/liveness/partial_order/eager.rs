@@ -78,7 +78,7 @@ const VISITS_BEFORE_LEAP: usize = 4;
 const FEW_MESSAGES: usize = 3;
 
 impl TableAccess<'_, '_> {
-    /// Returns the first eager transition of a state, unless there is none or it would save nothing.
+    /// Returns the first eager transition of a state, if it has one that may save moves.
     pub(crate) fn find_eager_transition(
         &mut self,
         state: &GlobalState,
