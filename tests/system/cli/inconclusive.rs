@@ -14,7 +14,7 @@ const COUNTER: &str = "s(#X, N + 1)@next :- s(#X, N); s(#a, 0)@1; m(#X)@async :-
 fn each_bound_is_named() {
     let duel = corpus("paxos/duel.ded");
     for (option, value, bound) in [
-        ("--max-states", "50", "states"),
+        ("--max-states", "30", "states"),
         ("--max-transitions", "20", "transitions"),
         ("--max-facts", "3", "facts"),
         ("--timeout", "0", "time"),
@@ -36,7 +36,7 @@ fn each_bound_is_named() {
         assert!(json["certain"].is_null(), "what is ultimate in every run is not known");
         assert!(json["bound_advice"].as_array().is_some_and(|advice| !advice.is_empty()));
         if bound == "states" {
-            assert_eq!(json["statistics"]["states"], 50);
+            assert_eq!(json["statistics"]["states"], 30);
             assert!(json["frontier"].as_u64() > Some(0));
         }
     }
