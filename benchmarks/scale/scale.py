@@ -3,8 +3,10 @@
 
 import argparse
 import json
+import os
+import signal
 import subprocess
-import time
+import tempfile
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
@@ -13,24 +15,27 @@ FOLDER = Path(__file__).resolve().parent
 SECONDS = 20
 
 # Each size is about one and a half times the one before.
-SIZES = [1, 2, 3, 4, 6, 8, 12, 16, 24, 32, 48, 64, 96, 128, 192, 256, 384, 512]
+SIZES = [1, 2, 3, 4, 6, 8, 12, 16, 24, 32, 48, 64, 96, 128, 192, 256, 384, 512, 768, 1024, 1536, 2048]
 
 # A mutant is checked at this many times the size that the earlier binary decides.
 MUTANT_FACTOR = 10
 
 
 def check(binary: str, model: Path, size: int, *options: str) -> tuple[str, float]:
-    """Returns the verdict of `check` on one thread, or `timeout`, and the seconds that it took."""
+    """Returns the verdict of `check` on one thread, or `timeout`, and the processor seconds that it took."""
     command = [binary, "check", str(model), f"--const=n={size}", "--threads=1", "--format=json", *options]
-    start = time.monotonic()
-    try:
-        # With `--timeout`, the command would schedule its jobs differently.
-        process = subprocess.run(command, check=False, capture_output=True, text=True, timeout=SECONDS)
-    except subprocess.TimeoutExpired:
-        return "timeout", SECONDS
-    if process.returncode == 2:
-        raise SystemExit(f"{' '.join(command)} has failed:\n{process.stderr}")
-    return json.loads(process.stdout)["verdict"], time.monotonic() - start
+    # With `--timeout`, the command would schedule its jobs differently.
+    limited = ["sh", "-c", f'ulimit -t {SECONDS}; exec "$@"', "sh", *command]
+    with tempfile.TemporaryFile() as output:
+        process = subprocess.Popen(limited, stdout=output, stderr=subprocess.DEVNULL)
+        _, status, usage = os.wait4(process.pid, 0)
+        process.returncode = os.waitstatus_to_exitcode(status)
+        if process.returncode in (-signal.SIGKILL, -signal.SIGXCPU):
+            return "timeout", SECONDS
+        if process.returncode not in (0, 1, 3):
+            raise SystemExit(f"{' '.join(command)} has failed")
+        output.seek(0)
+        return json.load(output)["verdict"], usage.ru_utime + usage.ru_stime
 
 
 def largest_size(binary: str, model: Path) -> int:
