@@ -340,7 +340,7 @@ fn a_mirror_of_any_program_does_what_the_model_does() {
 fn a_mirror_of_a_service_does_what_the_model_does() {
     let tally = each_seed(16, |seed, tally| {
         let faults =
-            FaultOptions { omissions: 1, duplications: 1, restarts: 1, crashes: 0, nodes: None };
+            FaultOptions { omissions: 1, duplications: 1, restarts: 1, ..FaultOptions::default() };
         compare(&services::sample(seed).text, &faults, tally)
     });
     tally.share("counterexample shown").at_least(1, 5);

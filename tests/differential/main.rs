@@ -16,6 +16,7 @@ mod answer_sets;
 mod benchmark_families;
 mod confluent_outputs;
 mod conform;
+mod connections;
 mod consistency_models;
 mod coordination;
 mod corpus;

@@ -6,6 +6,7 @@
 //! Most generators write text. Those that build a [`model::Model`] can also [`shrink`] a program
 //! that fails.
 
+pub mod connections;
 pub mod edge_cases;
 pub mod event_logs;
 pub mod general;

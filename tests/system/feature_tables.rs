@@ -38,6 +38,9 @@ fn name(feature: Feature) -> &'static str {
         Feature::History => "`history`",
         Feature::SeenCrashes => "`crashed` in `never` or history",
         Feature::Reachable => "`reachable`",
+        Feature::Connections => "`connection`",
+        Feature::Disconnects => "disconnects",
+        Feature::CrashNotices => "crashes with `connection`",
     }
 }
 
@@ -87,8 +90,10 @@ fn write_table(page: &str, header: &str, table: &str) {
 }
 
 /// The lists of all commands and options that have one. The others support every construct.
-const ALL: [&Unsupported; 4] = [
+const ALL: [&Unsupported; 6] = [
     &unsupported::ROUNDS,
+    &unsupported::COORDINATE,
+    &unsupported::RECLAIM,
     &blazes::flow::question::UNSUPPORTED,
     &unsupported::STRATIFIED,
     &drive::question::UNSUPPORTED,
@@ -108,7 +113,8 @@ fn the_interface_lists_each_gap_with_its_reason() {
 }
 
 /// Each construct, with rules that use it. `None` is for lattices, which all commands support.
-const USES: [(Option<Construct>, &str); 10] = [
+const USES: [(Option<Construct>, &str); 11] = [
+    (Some(unsupported::CONNECTION), "connection a, b;"),
     (
         Some(Construct::Word(EnvironmentKeyword::Timer)),
         "timer t; t()@async :- go(_); got(9) :- t();",
@@ -139,10 +145,10 @@ fn each_command_refuses_exactly_its_gaps() {
         ("run P", "", &[]),
         ("replay P --schedule a", "", &[]),
         ("classify P", "", &[]),
-        ("coordinate P", "", &[]),
+        ("coordinate P", "", &[&unsupported::COORDINATE]),
         ("conform P LOG", "", &[]),
         ("faults P", "", &[&unsupported::ROUNDS]),
-        ("reclaim P", "", &[]),
+        ("reclaim P", "", &[&unsupported::RECLAIM]),
         ("drive P --runs 5 -- sh ADAPTER", "", &[&drive::question::UNSUPPORTED]),
         ("equiv P -- P", "", &[]),
         ("flow GRAPH", "", &[&blazes::flow::question::UNSUPPORTED]),

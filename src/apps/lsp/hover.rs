@@ -8,7 +8,7 @@ use crate::program::AnalyzedProgram;
 use std::ops::Range;
 
 /// The keywords that describe the environment of a protocol, with their explanations.
-const KEYWORDS: [(&str, &str); 7] = [
+const KEYWORDS: [(&str, &str); 8] = [
     (
         "nodes",
         "`nodes replica[3], lock;` declares the network. A role also gives the facts \
@@ -18,6 +18,11 @@ const KEYWORDS: [(&str, &str); 7] = [
         "timer",
         "An `@async` rule sets a timer, and `delete` cancels it. So does a restart, unless it is \
          `durable`.",
+    ),
+    (
+        "connection",
+        "Messages between these ends arrive in order until the connection breaks, and each end \
+         then gets `disconnected(Peer, Number)`.",
     ),
     (
         "timely",

@@ -162,7 +162,7 @@ impl NameCollector<'_> {
             NetworkMember::Node(node) => self.visit_declaration_term(node, NameRole::Declared),
             NetworkMember::Role(name, size) => {
                 self.add(NameKind::Relation, NameRole::Declared, name.span);
-                self.visit_declaration_term(size, NameRole::Used);
+                self.visit_expr(size, NameRole::Used);
             }
         }
     }
@@ -183,6 +183,17 @@ impl NameCollector<'_> {
             Declaration::Serial(nodes) | Declaration::Premise(Premise::Nodes(nodes)) => {
                 for node in nodes {
                     self.visit_declaration_term(node, Used);
+                }
+            }
+            Declaration::Connection(connection) => {
+                for end in &connection.ends {
+                    self.visit_declaration_term(end, Used);
+                }
+            }
+            Declaration::AwaitingTimer(awaiting) => {
+                self.visit_atom(&awaiting.timer, Declared);
+                for atom in [&awaiting.request].into_iter().chain(&awaiting.condition) {
+                    self.visit_atom(atom, Used);
                 }
             }
             Declaration::Drift(steps) => self.visit_declaration_term(steps, Used),
@@ -254,7 +265,7 @@ impl NameCollector<'_> {
             Declaration::Const(constants) => {
                 for (name, value) in constants {
                     self.add(NameKind::Symbol, Declared, name.span);
-                    self.visit_declaration_term(value, Used);
+                    self.visit_expr(value, Used);
                 }
             }
             Declaration::Message(name, _) => self.add(NameKind::Relation, Declared, name.span),

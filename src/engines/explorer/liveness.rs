@@ -145,6 +145,8 @@ pub fn supports(feature: Feature) -> bool {
         Causal => true,
         // A timer waits for those of other nodes, but a configuration is about one node.
         Durations => false,
+        // A message has the channel of its fact, and the notices are part of a crash's variant.
+        Connections | Disconnects | CrashNotices => true,
     }
 }
 

@@ -79,6 +79,8 @@ pub fn supports(feature: Feature) -> bool {
         Causal | Durations => true,
         // A step that changes the history or the adversary is not silent.
         Drift | Crashes | SeenCrashes | Inputs | Must | History => true,
+        // What a step sends is read from the buffers after it.
+        Connections | Disconnects | CrashNotices => true,
     }
 }
 

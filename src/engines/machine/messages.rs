@@ -117,8 +117,7 @@ impl Machine<'_> {
             match self.sent_kind(fact) {
                 SentKind::Message | SentKind::Timer => outgoing.push(Outgoing {
                     copies: if to == from { 1 } else { copies(index, to) },
-                    key: program.send_key(self.fact(fact)),
-                    ..Outgoing::new(to, Some(self.fact(fact).relation), fact)
+                    ..Outgoing::of_fact(program, to, self.fact(fact), fact)
                 }),
                 SentKind::Cancellation => has_cancellation = true,
                 SentKind::Offer { .. } => {}
@@ -135,6 +134,19 @@ impl Machine<'_> {
             self.network.cancel_timers(from, |timer| cancelled.contains(&timer.message));
         }
         self.scheduling_work += self.sent(sent).len() * (8 + self.envelopes().len()) / 64;
+    }
+
+    /// Ends a node, and tells its peers.
+    pub(crate) fn crash(&mut self, node: NodeId) {
+        let program = self.system.program;
+        let notices = self.system.crash_notices(node);
+        if !notices.is_empty() {
+            let describe =
+                |it: &AddressedFact| Outgoing::of_fact(program, it.to, self.fact(it.fact), it.fact);
+            let outgoing = Vec::from_iter(notices.iter().map(describe));
+            self.network.send(node, self.clock, &outgoing);
+        }
+        self.network.crash(node);
     }
 
     /// Whether a step that sends these facts cancels a timer.

@@ -30,7 +30,7 @@
 use crate::log::Event;
 use crate::messages::Envelope;
 use crate::steps::Machine;
-use dedalus::program::{DeliveryOrder, Feature, NodeId};
+use dedalus::program::{Feature, NodeId};
 use network::{ALL_COPIES, Contents};
 use rustc_hash::FxHashMap;
 use search::system::{SystemOutcomes as _, TransitionError};
@@ -303,7 +303,7 @@ impl<'r, 'p> RoundRobin<'r, 'p> {
         let start = self.run.clock;
         let mut turn = Turn { node, start, unfinished: None, obligations: None, is_done: false };
         let begins_idle = self.delivery != RoundDelivery::Batched
-            && program.order == DeliveryOrder::Any
+            && !program.has_ordered_channels()
             && !program.is_serial(node);
         if !begins_idle && !self.run.is_recovering(node) {
             self.receive_due_messages(&mut turn);

@@ -190,7 +190,8 @@ fn without_goals(program: &Program, faults: FaultLimits) -> Program {
     Program { properties: Vec::new(), faults, ..program.clone() }
 }
 
-/// Returns limits that allow all restarts and crashes of a plan, which the machine counts.
+/// Returns limits that allow all restarts, crashes and disconnects of a plan, which the machine
+/// counts.
 fn faults_of(program: &Program, plan: &RunPlan<'_>) -> FaultLimits {
     let given = |kind| {
         let faults = plan.given.iter().flat_map(|step| &step.faults);
@@ -200,6 +201,8 @@ fn faults_of(program: &Program, plan: &RunPlan<'_>) -> FaultLimits {
     FaultLimits {
         restarts: random.restarts + given(FaultKind::Restart),
         crashes: random.crashes + given(FaultKind::Crash),
+        disconnects: random.disconnects
+            + plan.given.iter().filter(|step| step.disconnects(program)).count() as u32,
         ..FaultLimits::default()
     }
 }

@@ -29,7 +29,7 @@ use crate::rounds::{FairLoop, NO_FAIR_LOOP, RoundDelivery};
 use crate::steps::{Machine, RUN_TOO_LARGE};
 use crate::walk;
 use archive::Archive;
-use dedalus::program::{DeliveryOrder, Fact, Feature, Program};
+use dedalus::program::{Fact, Feature, Program};
 use dedalus::schedule::Schedule;
 use outcomes::SampledOutcomes;
 use search::system::TransitionError;
@@ -44,6 +44,7 @@ pub fn supports(feature: Feature) -> bool {
         Serial | Fifo | Drift | Omissions | Crashes | Restarts | Duplications => true,
         Outcome | Choice | LocalNever | GlobalNever | Finally | Lattices => true,
         Timers | Timely | Inputs | Must | History | SeenCrashes | Reachable => true,
+        Connections | Disconnects | CrashNotices => true,
     }
 }
 
@@ -393,7 +394,7 @@ impl<'p> Sampler<'p> {
 
     fn draw_round_delivery(&mut self) -> RoundDelivery {
         let prefers_single_messages = self.random.one_in(2);
-        let is_unordered = self.run.system.program.order == DeliveryOrder::Any;
+        let is_unordered = !self.run.system.program.has_ordered_channels();
         if self.long_run_length.is_some() && is_unordered && self.run_count % 2 == 1 {
             RoundDelivery::NewestFirst
         } else if prefers_single_messages && is_unordered && !self.is_first_run {

@@ -349,6 +349,14 @@ impl<'p> Machine<'p> {
         self.system.program.is_obligation(self.fact(offer).relation)
     }
 
+    /// Whether an entry of the log is a fault, which may be a disconnect.
+    pub(crate) fn is_fault(&self, event: &Event) -> bool {
+        match *event {
+            Event::Input { offer } => self.system.program.is_disconnect(self.fact(offer).relation),
+            _ => event.is_fault(),
+        }
+    }
+
     /// Returns the index of the `may` rule from which an offer comes, if that rule has a limit.
     pub(crate) fn limited_rule(&self, offer: FactId) -> Option<usize> {
         let SentKind::Offer { rule } = self.sent_kind(offer) else { return None };
@@ -442,7 +450,7 @@ impl<'p> Machine<'p> {
         let node = step.key.node;
         self.send(node, step.result.sent, copies);
         if injections.crashes {
-            self.network.crash(node);
+            self.crash(node);
         } else if injections.restarts {
             self.network.restart(node);
         }

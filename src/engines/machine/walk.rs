@@ -375,6 +375,9 @@ impl RandomWalk<'_, '_> {
 
         // A step with a crash has no other fault.
         if let Some(mask) = draw_fault(self.random, odds, &mut limits.crashes) {
+            // Any other part could leave a gap in a connection.
+            let has_connections = self.run.system.program.connections().is_some();
+            let mask = if has_connections && mask != SentMask::ALL { SentMask(0) } else { mask };
             return vec![Event::Crash { mask }];
         }
 

@@ -1,6 +1,6 @@
 //! A message in flight, and the orders in which messages must arrive.
 
-use dedalus::program::{NodeId, RelationId, SendKey};
+use dedalus::program::{Fact, NodeId, Program, RelationId, SendKey};
 use std::sync::Arc;
 
 /// A message that a step sends, or a timer that it sets.
@@ -20,12 +20,21 @@ pub struct Outgoing<M> {
     pub position: u32,
     /// Orders those with the same position, under `fifo … by`.
     pub key: Option<SendKey>,
+    /// The [ordered channel](Program::channel) that it takes instead of that of its relation.
+    pub channel: Option<u32>,
 }
 
 impl<M> Outgoing<M> {
+    /// Describes one copy of a message that stands for a fact of a program.
+    pub fn of_fact(program: &Program, to: NodeId, fact: &Fact, message: M) -> Self {
+        let key = program.send_key(fact);
+        let channel = program.has_lanes(fact.relation).then(|| program.channel(fact)).flatten();
+        Outgoing { key, channel, ..Outgoing::new(to, Some(fact.relation), message) }
+    }
+
     /// Describes one copy of a message that has no order among those of its step.
     pub fn new(to: NodeId, relation: Option<RelationId>, message: M) -> Self {
-        Outgoing { to, relation, message, copies: 1, position: 0, key: None }
+        Outgoing { to, relation, message, copies: 1, position: 0, key: None, channel: None }
     }
 }
 

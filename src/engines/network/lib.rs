@@ -125,7 +125,10 @@ impl<'p, M: Clone + Eq + Hash, N: Default> Network<'p, M, N> {
                 continue;
             }
 
-            let route = self.route(sent.relation);
+            let route = match sent.channel {
+                Some(connection) => Route::Ordered { connection, is_causal: false },
+                None => self.route(sent.relation),
+            };
             let stamp = Stamp { step, is_duplicate: false, position: sent.position };
             if route.is_ordered() {
                 let past = route.is_causal().then(|| self.clocks[from].as_slice().into());

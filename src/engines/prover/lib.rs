@@ -152,6 +152,10 @@ pub fn supports(feature: Feature) -> bool {
         Outcome | Choice | LocalNever | GlobalNever | Finally | Reachable => true,
         // With these, the axioms about fair runs do not apply ([`covers_fair_runs`]).
         Omissions | Crashes | SeenCrashes | Restarts | Duplications | Timely | Must => true,
+        // Connections are rules, and a disconnect is an input that comes finitely often.
+        Connections | Disconnects => true,
+        // The axioms say that each message comes from a step.
+        CrashNotices => false,
     }
 }
 

@@ -38,6 +38,8 @@ pub enum ProofObstacle {
     FrozenSize(FrozenSize),
     /// The goal is confluence or a liveness property, and nodes can crash.
     LivenessWithCrashes,
+    /// Nodes with connections can crash. This is the position of the declaration.
+    CrashesWithConnections(Span),
 }
 
 /// Returns what rules out a proof of the property with this index. `None` stands for confluence.
@@ -69,6 +71,10 @@ pub(crate) fn program_obstacle(
     } else if let Some(span) = program.first_frozen_size() {
         let known_reason = task.analysis.any_size.clone().and_then(Result::err);
         Some(ProofObstacle::FrozenSize(known_reason.unwrap_or(FrozenSize::Use(span))))
+    } else if let Some(connections) = program.connections()
+        && program.has(Feature::CrashNotices)
+    {
+        Some(ProofObstacle::CrashesWithConnections(connections.span))
     } else if let Some(rule) = program.synchronous.first() {
         Some(ProofObstacle::Synchronous(rule.span))
     } else {

@@ -40,6 +40,8 @@ pub struct FaultCoverage {
     pub duplications: bool,
     /// Nodes restart.
     pub restarts: bool,
+    /// Connections break.
+    pub disconnects: bool,
 }
 
 /// What a proof rests on.
@@ -252,7 +254,8 @@ impl<'s> Support<'s> {
         assumptions.extend(self.claims.values().filter_map(|it| it.outline.order.clone()));
         if self.needs_fairness() {
             // Each claim about fair runs takes for granted that the `may` rules with a limit stop.
-            let finite = program.environment.inputs.iter().positions(|rule| rule.limit.is_some());
+            let inputs = program.environment.inputs.iter();
+            let finite = inputs.positions(|rule| rule.limit.is_some() && rule.fault.is_none());
             assumptions.extend(finite.map(ProofAssumption::FiniteInputs));
         }
         assumptions
@@ -300,6 +303,7 @@ impl<'s> Support<'s> {
             crashes: program.has(Feature::Crashes),
             duplications: program.has(Feature::Duplications),
             restarts: program.has(Feature::Restarts),
+            disconnects: program.has(Feature::Disconnects),
         };
         if self.needs_fairness() {
             // A proof about fair runs covers only declared faults, and never crashes.
@@ -318,7 +322,8 @@ impl<'s> Support<'s> {
             return FaultCoverage::default();
         }
 
-        if self.has_own_rule() {
+        // With connections, the rules for all other faults were switched off.
+        if self.has_own_rule() || program.has(Feature::Connections) {
             return declared;
         }
 
@@ -329,7 +334,7 @@ impl<'s> Support<'s> {
             omissions: declared.omissions || !assumptions.contains(&ProofAssumption::Fifo),
             crashes: declared.crashes || !reads_crashes,
             duplications: declared.duplications || !self.uses(AxiomSource::NoDuplicates),
-            restarts: declared.restarts,
+            ..declared
         }
     }
 }

@@ -104,6 +104,7 @@ fn translate_items<'p>(program: &'p Program, is_wanted: &[bool]) -> Translator<'
         roles: _,
         batching_roles: _,
         sizes: _,
+        computed_sizes: _,
         fixed: _,
         lasting: _,
         seen: _,

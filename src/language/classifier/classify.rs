@@ -425,6 +425,7 @@ fn shorthand_message(program: &Program, read: RelationId) -> Option<String> {
         HelperKind::Table(_) => {
             format!("`{name}` is a table, whose updates are defined with negation")
         }
+        HelperKind::Connection(_) => "a node reads a connection only until it breaks".to_string(),
         HelperKind::Once => format!("`once` sends `{name}` only if it has not just done so"),
         HelperKind::Forall => format!("this `forall` in `{name}` is defined with negation"),
         HelperKind::Comprehension(_) => format!("this comprehension in `{name}` is an aggregate"),

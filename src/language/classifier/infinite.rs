@@ -109,6 +109,8 @@ pub fn unlimited(
             && cursors::is_bounded(program, head, None)
     };
     unlimited.retain(|counter| counter.extent == CounterExtent::OverTime);
+    // Only faults raise the number of a connection.
+    unlimited.retain(|counter| !program.implements_connections(&program.rules[counter.rule]));
     let in_step = counters.iter().filter(|counter| counter.extent == CounterExtent::OneStep);
     for &counter in in_step {
         if !is_bounded_view(&counter) {
@@ -215,7 +217,8 @@ pub fn limits<'p>(program: &'p Program, dependencies: &Dependencies) -> Vec<(&'p
 
     let mut limits = BTreeSet::new();
     for counting in one_way_counting_rules(&without_comparisons, &cycles) {
-        if !recurrence.is_recurrent_rule(counting.rule) {
+        let counts_faults = program.implements_connections(&program.rules[counting.rule]);
+        if counts_faults || !recurrence.is_recurrent_rule(counting.rule) {
             continue;
         }
         let body = &program.rules[counting.rule].positive;
@@ -226,7 +229,8 @@ pub fn limits<'p>(program: &'p Program, dependencies: &Dependencies) -> Vec<(&'p
         for (id, rule) in RuleId::enumerate(&program.rules) {
             // The guard of a `may` rule limits the workload, and not the protocol.
             let is_workload = program.may_rules().any(|input| input.offer == rule.head.relation);
-            if is_workload || id != counting.rule && !is_needed[rule.head.relation] {
+            let is_hidden = program.implements_connections(rule);
+            if is_workload || is_hidden || id != counting.rule && !is_needed[rule.head.relation] {
                 continue;
             }
             let ranges = Ranges::of(program, &without_comparisons[id]);

@@ -125,7 +125,8 @@ pub fn written_points(program: &Program, points: &[PointOfOrder]) -> Vec<PointOf
     let mut written: Vec<PointOfOrder> = Vec::new();
     let mut indices = BTreeMap::new();
     for point in points {
-        if quantifiers.contains(&program.rules[point.rule].head.relation) {
+        let rule = &program.rules[point.rule];
+        if quantifiers.contains(&rule.head.relation) || program.implements_connections(rule) {
             continue;
         }
         let place = (point.span, program.source_relation(point.relation));
@@ -146,6 +147,7 @@ pub fn written_meetings<'m>(program: &Program, meetings: &'m [Meeting]) -> Vec<&
         let rule = &program.rules[id];
         let head_kind = program.helper_kind(rule.head.relation);
         program.maintains_table(id)
+            || program.implements_connections(rule)
             || program.is_comprehension_value(rule.head.relation)
             || matches!(head_kind, Some(HelperKind::Forall | HelperKind::Check(_)))
             || rule.reads().any(|read| program.helper_kind(read) == Some(HelperKind::Once))

@@ -56,6 +56,7 @@ pub fn supports(feature: Feature) -> bool {
         // The argument is about messages that must arrive. A timer can be cancelled, and an input
         // need not come.
         Timers | Timely | Inputs | Must => false,
+        Connections | Disconnects | CrashNotices => false,
     }
 }
 

@@ -18,6 +18,7 @@ pub mod clauses;
 pub mod columns;
 
 pub mod anywhere;
+pub mod connections;
 pub mod cube;
 mod delivery;
 pub mod environment;
@@ -54,6 +55,7 @@ pub use origin::{
 
 pub use crate::value::{Constant, SymbolId, Symbols, Value};
 
+pub use connections::ConnectionPart;
 pub use delivery::{Delivery, SendKey, SortedSends};
 pub use environment::Environment;
 pub use fact::{Fact, InitialFact, LocatedFact, NodeId, When};

@@ -75,6 +75,16 @@ impl ScheduledStep {
         self.faults.contains(&Fault::Restart)
     }
 
+    /// Returns whether the step breaks a connection.
+    pub fn disconnects(&self, program: &Program) -> bool {
+        self.input.as_ref().is_some_and(|offer| program.is_disconnect(offer.relation))
+    }
+
+    /// Returns whether the step has a fault, which may be a disconnect.
+    pub fn has_faults(&self, program: &Program) -> bool {
+        !self.faults.is_empty() || self.disconnects(program)
+    }
+
     /// Returns the step with this input instead of its own.
     pub fn with_input(self, input: Option<Fact>) -> Self {
         ScheduledStep { input, ..self }
@@ -121,9 +131,9 @@ impl Schedule {
     pub fn inputs(&self, program: &Program) -> Vec<LocatedFact> {
         let mut inputs = Vec::new();
         for step in self.steps() {
-            // An obligation comes from a `must` rule, which belongs to the protocol.
+            // A `must` rule belongs to the protocol, and a disconnect is a fault.
             if let Some(offer) = &step.input
-                && !program.is_obligation(offer.relation)
+                && program.is_offered_by_may(offer.relation)
             {
                 inputs.push(LocatedFact { node: step.node, fact: program.input_of(offer) });
             }

@@ -11,7 +11,8 @@
 //! 4. `lattices` checks that growing values are used monotonically, and `strata` finds the order of
 //!    evaluation.
 //! 5. `declarations`, `promises`, `outcomes` and `premises` read the goals and the assumptions.
-//! 6. `network`, `facts` and `deliveries` read the instance, and the restrictions on its runs.
+//! 6. `network`, `facts`, `deliveries` and `connections` read the instance, and the restrictions on
+//!    its runs.
 //! 7. `hints` reads the lemmas that only the prover uses, and `moments` adds the hidden relations
 //!    through which observer rules read one node at one moment.
 //!
@@ -20,12 +21,13 @@
 
 pub(crate) mod addresses;
 mod body;
+mod connections;
 pub(crate) mod constants;
 pub(crate) mod declarations;
 mod deliveries;
 mod duplicates;
 pub(crate) mod facts;
-mod head;
+pub(crate) mod head;
 mod hints;
 pub(crate) mod lattices;
 mod messages;
@@ -93,6 +95,7 @@ pub(crate) fn lower(
     network::read(&mut program, &facts, given_nodes.as_deref(), context, diagnostics);
     facts.place(&mut program, given, options, diagnostics);
     deliveries::read(&mut program, plain, &constants, context, diagnostics);
+    connections::read(&mut program, plain, &constants, context, diagnostics);
     role_sizes::read(&mut program, plain, instance);
     whole_program::check(&program, plain, !instance.lacks_facts, options, diagnostics);
 

@@ -1,8 +1,8 @@
 //! What a command line can change about a program.
 
-use dedalus::program::DeliveryOrder;
 use dedalus::program::guarantee::Guarantees;
 use dedalus::program::unsupported::Unsupported;
+use dedalus::program::{DeliveryOrder, FaultKind};
 use std::collections::BTreeMap;
 
 /// Options that change how a program is resolved.
@@ -48,6 +48,9 @@ pub struct ResolveOptions {
     pub synchronous: bool,
     /// Language features that the calling command rejects.
     pub gap: Option<&'static Unsupported>,
+    /// The name of a deliberate bug in the lowering, for tests.
+    #[doc(hidden)]
+    pub mutation: Option<&'static str>,
 }
 
 impl ResolveOptions {
@@ -83,6 +86,11 @@ pub struct FaultOptions {
     pub restarts: u32,
     /// The maximum number of duplications (`--duplications`).
     pub duplications: u32,
+    /// The maximum number of disconnects (`--disconnects`).
+    pub disconnects: u32,
+    /// The kinds whose numbers nobody has asked for. If the program cannot have such a fault, it is
+    /// left out instead of refused.
+    pub defaults: Vec<FaultKind>,
     /// The names of the nodes whose steps can have faults (`--faulty`). `None` if all can.
     pub nodes: Option<Vec<String>>,
 }

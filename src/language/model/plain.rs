@@ -2,12 +2,13 @@
 //!
 //! This is the last form that all instances of a program share. To get here:
 //!
-//! 1. [`premises`] and [`offers`] encode the remaining kinds of item as rules.
+//! 1. [`premises`], [`connections`] and [`offers`] encode the remaining kinds of item as rules.
 //! 2. [`numbering`] gives the relations the numbers that they have in the checked program.
 //! 3. [`environment`] reads timers, inputs and history.
 //! 4. [`location`], [`observers`] and [`unlocated`] find where each body is evaluated: by one node
 //!    (an *operational* rule), or on a snapshot of all nodes (an *observer* rule).
 
+mod connections;
 pub(crate) mod environment;
 pub(crate) mod location;
 mod network_wide;
@@ -81,13 +82,16 @@ impl Plain {
             }
         }
         let premises = premises::encode(&mut tree, readings, diagnostics);
+        let connections = connections::encode(&mut tree, context, diagnostics);
         offers::encode(&mut tree);
 
         let mut plain = numbering::number(tree, premises, &context.options.late_inputs);
+        let connections = connections.map(|it| numbering::renumber_connections(it, &plain));
         // The caller's tree lacks the helpers from above, and may give their ids to other
         // relations.
         plain.numbers.truncate(relation_count);
-        plain.environment = environment::read(&mut plain, context.options, diagnostics);
+        plain.environment =
+            environment::read(&mut plain, connections, context.options, diagnostics);
         plain.locations = location::locate_bodies(&mut plain, diagnostics);
         plain.roles = observers::assign_roles(&mut plain, context.options, diagnostics);
         unlocated::fill_in_locations(&mut plain, diagnostics);

@@ -9,6 +9,7 @@ use dedalus::program::{
     CheckPart, HelperKind, HintKind, Program, PropertyKind, RelationId, RuleOrigin, Spelling,
 };
 use dedalus::source::Span;
+use itertools::{Itertools, iproduct};
 use syntax::aspect::Aspect;
 use syntax::ast::{self, Declaration, HintLiteral, Name, Premise, Shorthand, Term, TermKind, Time};
 
@@ -106,9 +107,28 @@ impl Printer<'_> {
             ItemKind::Declaration(Declaration::Durable(names)) if self.are_left_out(names) => {
                 return Vec::new();
             }
+            ItemKind::Declaration(Declaration::Connection(it)) => return self.connections(it),
             ItemKind::Declaration(declaration) => declaration.clone(),
         };
         vec![ast::ItemKind::Declaration(declaration)]
+    }
+
+    /// Returns a declaration for each pair of nodes, since a printed program has no roles.
+    fn connections(&self, connection: &ast::Connection) -> Vec<ast::ItemKind> {
+        let [first, second] = connection.ends.each_ref().map(|end| {
+            let Some(role) = self.model.definitions.role(&end.kind) else {
+                return vec![end.clone()];
+            };
+            let member = |name: &String| Term { kind: name.clone().into(), span: end.span };
+            role.nodes.iter().map(member).collect()
+        });
+        let pairs: Vec<[Term; 2]> = if connection.ends[0].kind == connection.ends[1].kind {
+            first.into_iter().array_combinations().collect()
+        } else {
+            iproduct!(first, second).map(<[_; 2]>::from).collect()
+        };
+        let declare = |ends| Declaration::Connection(ast::Connection { ends, ..*connection });
+        pairs.into_iter().map(declare).map(ast::ItemKind::Declaration).collect()
     }
 
     /// Returns whether a relation checks a promise that stays a declaration.

@@ -8,6 +8,7 @@
 pub(crate) mod clauses;
 pub(crate) mod columns;
 mod comprehensions;
+mod computed;
 mod constants;
 mod input_locations;
 pub(crate) mod own_node;
@@ -20,6 +21,7 @@ mod switches;
 mod tables;
 
 pub use constants::ConstDefinitions;
+pub(crate) use role_sizes::ComputedSize;
 pub use role_sizes::{SizeConstant, SizePosition, SizeUse};
 pub use roles::DeclaredRole;
 
@@ -55,6 +57,7 @@ pub(crate) fn resolve(
 ) -> Resolved {
     let mut trees = loaded.trees.clone();
     split_properties(&mut trees);
+    declare_awaiting_timers(&mut trees);
     let (own_trees, ready_made) = trees.split_at_mut(loaded.user_file_count());
     let spelling_error = spelling::check(own_trees);
     let doubts_spelling = spelling_error.is_some();
@@ -134,6 +137,19 @@ fn split_properties(trees: &mut [Ast]) {
                     let declaration = Declaration::Property(kind, vec![rule.head.name.clone()]);
                     tree.items.push(Item::new(ItemKind::Declaration(declaration), item.span));
                 }
+            }
+            tree.items.push(item);
+        }
+    }
+}
+
+/// Adds `timer t;` before each `timer t() awaits …;`.
+fn declare_awaiting_timers(trees: &mut [Ast]) {
+    for tree in trees {
+        for item in std::mem::take(&mut tree.items) {
+            if let ItemKind::Declaration(Declaration::AwaitingTimer(awaiting)) = &item.kind {
+                let declaration = Declaration::Timer(vec![vec![awaiting.timer.name.clone()]]);
+                tree.items.push(Item::new(ItemKind::Declaration(declaration), item.span));
             }
             tree.items.push(item);
         }

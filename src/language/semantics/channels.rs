@@ -89,8 +89,7 @@ impl MessageCopy {
     }
 }
 
-/// An ordered channel: the sender, the addressee, and the number of the connection
-/// ([`Program::connection`]).
+/// An ordered channel: the sender, the addressee, and its number ([`Program::channel`]).
 pub type Channel = (NodeId, NodeId, u32);
 
 /// All copies in flight on ordered channels.
@@ -133,7 +132,7 @@ impl Channels {
 
         let first_new = self.copies.len();
         for &(LocatedFact { node, fact }, copies) in messages {
-            let Some(connection) = program.connection(fact.relation) else { continue };
+            let Some(connection) = program.channel(fact) else { continue };
             let clock = if program.is_causal(fact.relation) { Some(&clock) } else { None };
             for copy in 0..copies {
                 self.copies.push(Arc::new(MessageCopy {

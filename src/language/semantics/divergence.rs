@@ -4,6 +4,7 @@
 //! still be no counterexample: they may have too many faults, or differ only in what the program
 //! allows to differ.
 
+use crate::StepRecord;
 use crate::replay::{ClaimError, LassoRun};
 use dedalus::program::{Fault, LocatedFact, NodeId, Program, RelationId};
 use dedalus::schedule::Schedule;
@@ -16,6 +17,10 @@ use std::collections::BTreeSet;
 pub fn check_faults(program: &Program, schedule: &Schedule) -> Result<(), ClaimError> {
     let mut left = program.faults.clone();
     for step in schedule.steps() {
+        if step.disconnects(program) {
+            let fewer = left.disconnects.checked_sub(1);
+            left.disconnects = fewer.ok_or(ClaimError::DisconnectNotAllowed(step.node))?;
+        }
         for fault in &step.faults {
             let limit = match fault {
                 Fault::Omission(..) => &mut left.omissions,
@@ -106,7 +111,7 @@ impl LassoRun {
 
     /// Returns whether some step of the run has a fault.
     pub fn has_faults(&self) -> bool {
-        self.records.iter().any(|record| !record.faults.is_empty())
+        self.records.iter().any(StepRecord::has_faults)
     }
 
     /// Returns the nodes that crash in the run.

@@ -22,6 +22,10 @@
 //! end the step that the node's previous line describes, or any later step of the node. The faults
 //! of the log do not count for the limits on faults. The step in which a `serial` node recovers
 //! from a restart receives nothing, so the log can leave it out unless it has every step.
+//!
+//! On a connection, a message arrives only if its addressee reads it. Each line with `disconnected`
+//! allows one more disconnect, and a node that has such a line gets that event in no other step. No
+//! log needs a step that differs from an idle one only in what connections keep hidden.
 
 use crate::StepRecord;
 use crate::eval::naive::Naive;
@@ -127,6 +131,8 @@ pub struct LoggedStep {
     pub sent: BTreeSet<LocatedFact>,
     /// Facts that hold in the step. More facts may hold.
     pub holds: BTreeSet<Fact>,
+    /// The peer about which the step gets `disconnected`.
+    pub disconnected: Option<NodeId>,
     /// What the step leaves behind, exactly.
     pub state: ExactState,
     /// The fault with which the step ends.
@@ -149,18 +155,20 @@ impl LoggedStep {
         let says_nothing = self.input.is_empty()
             && self.sent.is_empty()
             && self.holds.is_empty()
+            && self.disconnected.is_none()
             && self.state == ExactState::default();
         says_nothing && self.received.is_none() && self.ending.is_some()
     }
 
     /// Returns the logged messages that a step does not send. Setting a timer that waits already
     /// counts as sending it.
-    pub fn unsent(&self, record: &StepRecord) -> BTreeSet<LocatedFact> {
+    pub fn unsent(&self, record: &StepRecord, program: &Program) -> BTreeSet<LocatedFact> {
         let is_set = |timer: &LocatedFact| {
             timer.node == record.node
                 && (record.cancelled.contains(&timer.fact) || record.waiting.contains(&timer.fact))
         };
-        self.sent.difference(&record.sent).filter(|message| !is_set(message)).cloned().collect()
+        let sent = record.written_sends(program);
+        self.sent.difference(&sent).filter(|message| !is_set(message)).cloned().collect()
     }
 
     /// Returns the messages of a step that the log should have, but lacks. A line with nothing but
@@ -174,7 +182,8 @@ impl LoggedStep {
         if !guarantees.has_sends || self.is_only_ending() {
             return BTreeSet::new();
         }
-        let others = record.sent.difference(&self.sent);
+        let sent = record.written_sends(program);
+        let others = sent.difference(&self.sent);
         others.filter(|message| program.is_message(message.fact.relation)).cloned().collect()
     }
 
@@ -203,7 +212,8 @@ impl LoggedStep {
         has_inputs
             && has_ending
             && record.derived.contains_all(&self.holds)
-            && self.unsent(record).is_empty()
+            && self.disconnected.is_none_or(|peer| record.disconnected_peer(program) == Some(peer))
+            && self.unsent(record, program).is_empty()
             && self.unlogged(record, program, guarantees).is_empty()
     }
 
@@ -227,8 +237,8 @@ impl LoggedStep {
             return true;
         }
 
-        let copies = record
-            .delivered
+        let delivered = record.written_deliveries(program);
+        let copies = delivered
             .iter()
             .filter(|delivery| !is_unlogged_timer(&delivery.fact))
             .flat_map(|delivery| std::iter::repeat_n(&delivery.fact, delivery.copies as usize));

@@ -383,7 +383,7 @@ fn check_repetition(
         }
     }
 
-    if let Some(record) = repeated.iter().find(|record| !record.faults.is_empty()) {
+    if let Some(record) = repeated.iter().find(|record| record.has_faults()) {
         return Err(LassoError::FaultInLoop(record.node));
     }
     if start.timers != end.timers {
@@ -440,8 +440,7 @@ fn check_fair_to_messages(
 
     for &(from, to, connection) in end.channels.keys() {
         let is_on_channel = |delivery: &Delivered| {
-            delivery.from == Some(from)
-                && program.connection(delivery.fact.relation) == Some(connection)
+            delivery.from == Some(from) && program.channel(&delivery.fact) == Some(connection)
         };
         if !deliveries_to(to).any(is_on_channel) {
             return Err(LassoError::ChannelStarved { from, to });
@@ -481,7 +480,7 @@ fn check_channels_repeat(
         }
 
         let is_on_channel = |message: &&LocatedFact| {
-            message.node == to && program.connection(message.fact.relation) == Some(connection)
+            message.node == to && program.channel(&message.fact) == Some(connection)
         };
         let mut distinct_sets: BTreeSet<BTreeSet<Fact>> =
             start.iter().chain(&end).cloned().collect();

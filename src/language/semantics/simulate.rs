@@ -21,7 +21,7 @@ use crate::channels::{CausalPasts, ChannelContents, Channels, MessageCopy, Messa
 use crate::eval::naive::Naive;
 use crate::eval::{EvalError, StepResult};
 use crate::facts::FactSet;
-use dedalus::program::{DeliveryOrder, Fact, Fault, LocatedFact, NodeId, Program, When};
+use dedalus::program::{ConnectionPart, Fact, Fault, LocatedFact, NodeId, Program, When};
 use dedalus::schedule::{Delivered, ScheduledStep};
 use durations::TimerWaits;
 use environment::AsyncEffects;
@@ -55,6 +55,10 @@ pub struct StepRecord {
     /// The messages that were sent, one copy each. This includes messages that a fault loses or
     /// doubles, and the timers that are set after the step only because of it.
     pub sent: BTreeSet<LocatedFact>,
+    /// Those of `sent` with which a crash [tells the peers](Program::crash_notices).
+    pub crash_notices: Vec<LocatedFact>,
+    /// Whether its input breaks a connection.
+    pub disconnects: bool,
     /// The timers that were set before the step or in it, and that a `delete` rule or a restart
     /// cancels.
     pub cancelled: BTreeSet<Fact>,
@@ -84,13 +88,56 @@ impl StepRecord {
     /// and 0 if a fault loses the message.
     pub fn copies(&self, message: &LocatedFact) -> u64 {
         // A message of a node to itself does not pass through the network.
-        if message.node == self.node {
+        if message.node == self.node || self.crash_notices.contains(message) {
             return 1;
         }
         if self.faults.iter().any(|fault| fault.loses(message)) {
             return 0;
         }
         if self.faults.iter().any(|fault| fault.duplicates(message)) { 2 } else { 1 }
+    }
+
+    /// Iterates over the facts of the step that have a part in connections.
+    pub fn connection_facts<'r>(
+        &'r self,
+        program: &'r Program,
+        part: ConnectionPart,
+    ) -> impl Iterator<Item = &'r Fact> {
+        self.derived.iter().filter(move |fact| program.connection_part(fact.relation) == Some(part))
+    }
+
+    /// Returns what the written rules receive of something that arrives in the step. That is
+    /// nothing if it is hidden, or on a connection that the node no longer reads.
+    pub fn as_read(&self, program: &Program, delivered: &Fact) -> Option<Fact> {
+        let is_read = program.connection_part(delivered.relation).is_none()
+            || self.connection_facts(program, ConnectionPart::Reads).next().is_some();
+        program.as_written(delivered).filter(|_| is_read)
+    }
+
+    /// Returns the deliveries [as they are read](Self::as_read).
+    pub fn written_deliveries(&self, program: &Program) -> Vec<Delivered> {
+        let as_read =
+            |it: &Delivered| Some(Delivered { fact: self.as_read(program, &it.fact)?, ..*it });
+        self.delivered.iter().filter_map(as_read).collect()
+    }
+
+    /// Returns what the step sends, [as the rules write it](Program::as_written).
+    pub fn written_sends(&self, program: &Program) -> BTreeSet<LocatedFact> {
+        let as_written = |it: &LocatedFact| {
+            Some(LocatedFact { node: it.node, fact: program.as_written(&it.fact)? })
+        };
+        self.sent.iter().filter_map(as_written).collect()
+    }
+
+    /// Returns the peer about which the step gets `disconnected`, if any.
+    pub fn disconnected_peer(&self, program: &Program) -> Option<NodeId> {
+        let peer = self.connection_facts(program, ConnectionPart::Event).next()?.values[0];
+        program.node_ids().find(|&node| program.node_value(node) == peer)
+    }
+
+    /// Returns whether the step has a fault, which may be a disconnect.
+    pub fn has_faults(&self) -> bool {
+        !self.faults.is_empty() || self.disconnects
     }
 
     /// Returns whether the node crashes in the step.
@@ -150,6 +197,8 @@ pub enum StepError {
     Crashed,
     /// The step has a crash and another fault (semantics §5).
     FaultBesideCrash,
+    /// A fault loses a message on a connection, but not one that the step writes behind it.
+    GapInConnection,
     /// The step delivers several messages to a node that receives one at a time.
     SeveralMessages,
     /// The step receives a message or timer or takes an input, although its node
@@ -325,6 +374,7 @@ impl<'p> Simulation<'p> {
         let StepResult { derived, next, sent } =
             self.evaluate_step(input).map_err(StepError::Eval)?;
         let effects = AsyncEffects::new(self.program, step.node, sent).map_err(StepError::Eval)?;
+        self.check_lost_suffix(step, &effects.messages)?;
         let history = self.history_after(step, &derived).map_err(StepError::Observe)?;
 
         // Nothing can fail any more, so the state may now change.
@@ -353,10 +403,25 @@ impl<'p> Simulation<'p> {
         Ok(self.commit(step, arrivals, result.derived.into(), result.next.into(), effects))
     }
 
+    /// Checks that the faults of a step leave no gap in what it writes on a connection.
+    fn check_lost_suffix(
+        &self,
+        step: &ScheduledStep,
+        sent: &BTreeSet<LocatedFact>,
+    ) -> Result<(), StepError> {
+        let is_lost = |message: &&LocatedFact| step.faults.iter().any(|fault| fault.loses(message));
+        let has_gap = sent.iter().filter(is_lost).any(|lost| {
+            let mut kept = sent.iter().filter(|other| other.node == lost.node && !is_lost(other));
+            !self.has_crashed(lost.node)
+                && kept.any(|kept| self.program.is_ahead_on_connection(&lost.fact, &kept.fact))
+        });
+        if has_gap { Err(StepError::GapInConnection) } else { Ok(()) }
+    }
+
     /// Checks that the network can deliver the messages of a step.
     fn arrivals(&self, step: &ScheduledStep) -> Result<Arrivals, StepError> {
         self.check_durations(step)?;
-        if self.program.order == DeliveryOrder::Any {
+        if !self.program.has_ordered_channels() {
             let delivered = self.unordered_deliveries(step)?;
             return Ok(Arrivals { delivered, channels_after: Channels::default() });
         }
@@ -413,6 +478,10 @@ impl<'p> Simulation<'p> {
             messages.insert(LocatedFact { node, fact: timer.clone() });
         }
 
+        let crashes = step.faults.iter().any(Fault::is_crash);
+        let crash_notices = if crashes { self.program.crash_notices(node) } else { Vec::new() };
+        messages.extend(crash_notices.iter().cloned());
+
         let record = StepRecord {
             node,
             step: self.steps_taken(node) + 1,
@@ -421,6 +490,8 @@ impl<'p> Simulation<'p> {
             carried,
             input: step.input.clone(),
             sent: messages,
+            crash_notices,
+            disconnects: step.disconnects(self.program),
             cancelled: cancelled.cloned().collect(),
             waiting,
             recorded: BTreeSet::new(),
@@ -465,7 +536,7 @@ impl<'p> Simulation<'p> {
             *self.buffer.entry(message.clone()).or_insert(0) += copies;
             surviving.push((message, copies));
         }
-        if self.program.order != DeliveryOrder::Any {
+        if self.program.has_ordered_channels() {
             self.channels.send(self.program, node, record.step, &surviving);
         }
 

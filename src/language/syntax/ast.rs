@@ -194,6 +194,10 @@ pub enum Declaration {
     /// `causal;` or `causal r, s;`: all messages, or those of these relations, arrive in causal
     /// order.
     Causal(Vec<Name>),
+    /// `connection client, server;` or `exclusive connection a, b;`.
+    Connection(Connection),
+    /// `timer timeout(J) awaits ask(J) while queued(J);`
+    AwaitingTimer(Box<AwaitingTimer>),
     /// `drift 2;`: no node gets more than this many steps ahead of another.
     Drift(Term),
     /// `timer r, s < t;`: messages of a node to itself that do not use the network. Each element
@@ -220,8 +224,8 @@ pub enum Declaration {
     /// `seal r(E, _) :- closed(E);`: once the right side has held, no new fact matches the left
     /// side.
     Seal(Box<Atom>, Box<Atom>),
-    /// `const quorum = 2;`: names for values.
-    Const(Vec<(Name, Term)>),
+    /// `const n = 3, quorum = n / 2 + 1;`: names for values.
+    Const(Vec<(Name, Expr)>),
     /// `keep r, s;`: relations whose facts persist.
     Keep(Vec<Name>),
     /// `table account(owner -> balance, tier);`: state with a key.
@@ -254,6 +258,26 @@ impl Declaration {
             outputs.retain(|(_, expected)| *expected != ExpectedFacts::Unstated);
         }
     }
+}
+
+/// Says that the messages between two nodes or roles travel on connections, as with TCP.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Connection {
+    /// The two nodes or roles.
+    pub ends: [Term; 2],
+    /// Whether an end closes each connection before it reads the next.
+    pub is_exclusive: bool,
+}
+
+/// A timer that fires only if no answer to a request is coming.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct AwaitingTimer {
+    /// The timer.
+    pub timer: Atom,
+    /// The message after `awaits`.
+    pub request: Atom,
+    /// The atom after `while`, which is true at the addressee for as long as it owes the answer.
+    pub condition: Option<Atom>,
 }
 
 /// What follows the name of an output.
@@ -296,8 +320,8 @@ pub enum Premise {
 pub enum NetworkMember {
     /// `lock`: one node.
     Node(Term),
-    /// `replica[3]`: a role, with the number of its nodes.
-    Role(Name, Term),
+    /// `replica[3]` or `replica[2 * f + 1]`: a role, with the number of its nodes.
+    Role(Name, Expr),
 }
 
 /// A clause of a declared join or function.
@@ -806,6 +830,23 @@ pub struct Expr {
 }
 
 impl Expr {
+    /// Returns the expression as a term, unless it has an operator or a function.
+    pub fn as_term(&self) -> Option<&TermKind> {
+        if let ExprKind::Term(term) = &self.kind { Some(term) } else { None }
+    }
+
+    /// Returns the position of the first part that is neither an integer, a symbol, nor arithmetic.
+    pub(crate) fn first_non_arithmetic(&self) -> Option<Span> {
+        match &self.kind {
+            ExprKind::Term(TermKind::Constant(_) | TermKind::OwnNode) => None,
+            ExprKind::Negate(operand) => operand.first_non_arithmetic(),
+            ExprKind::Binary(_, left, right) => {
+                left.first_non_arithmetic().or_else(|| right.first_non_arithmetic())
+            }
+            _ => Some(self.span),
+        }
+    }
+
     /// Returns the position of the first part that is not a constant. Constants are integers,
     /// symbols, and the tuples, sets and maps of them.
     pub(crate) fn first_non_constant(&self) -> Option<Span> {

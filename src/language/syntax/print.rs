@@ -10,9 +10,9 @@
 use super::aspect::Aspect;
 use super::ast::{
     Aggregate, Argument, Assumption, Ast, Atom, BinaryOperator, Clause, Comment, Comparator,
-    Declaration, ExpectedFacts, Expr, ExprKind, Function, HintLiteral, Item, ItemKind, Lattice,
-    Literal, LiteralKind, MergeType, Name, NetworkMember, Premise, Rule, Shorthand, Spacing, Table,
-    Term, TermKind, Time,
+    Connection, Declaration, ExpectedFacts, Expr, ExprKind, Function, HintLiteral, Item, ItemKind,
+    Lattice, Literal, LiteralKind, MergeType, Name, NetworkMember, Premise, Rule, Shorthand,
+    Spacing, Table, Term, TermKind, Time,
 };
 use crate::constant::{Constant, OWN_NODE, in_quotes};
 use itertools::Itertools;
@@ -174,6 +174,14 @@ impl Display for Declaration {
             }
             Declaration::Causal(names) if names.is_empty() => f.write_str("causal"),
             Declaration::Causal(names) => write!(f, "causal {}", commas(names)),
+            Declaration::Connection(Connection { ends, is_exclusive }) => {
+                let keyword = if *is_exclusive { "exclusive connection" } else { "connection" };
+                write!(f, "{keyword} {}", commas(ends))
+            }
+            Declaration::AwaitingTimer(awaiting) => {
+                write!(f, "timer {} awaits {}", awaiting.timer, awaiting.request)?;
+                awaiting.condition.iter().try_for_each(|atom| write!(f, " while {atom}"))
+            }
             Declaration::Drift(steps) => write!(f, "drift {steps}"),
             Declaration::Property(kind, names) => write!(f, "{} {}", kind.name(), commas(names)),
             Declaration::Converge(names, None) => write!(f, "converge {}", commas(names)),

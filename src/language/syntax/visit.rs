@@ -7,10 +7,10 @@
 //! interning of symbols, and the choice of fresh names.
 
 use super::ast::{
-    Aggregate, Argument, Assumption, Ast, Atom, Clause, Comment, Comprehension, Declaration,
-    ExpectedFacts, Expr, ExprKind, Fact, Function, HintLiteral, Item, ItemKind, Lattice, Literal,
-    LiteralKind, MergeType, Name, NetworkMember, Premise, Rule, Shorthand, StringLiteral, Table,
-    Term, TermKind, Time,
+    Aggregate, Argument, Assumption, Ast, Atom, AwaitingTimer, Clause, Comment, Comprehension,
+    Connection, Declaration, ExpectedFacts, Expr, ExprKind, Fact, Function, HintLiteral, Item,
+    ItemKind, Lattice, Literal, LiteralKind, MergeType, Name, NetworkMember, Premise, Rule,
+    Shorthand, StringLiteral, Table, Term, TermKind, Time,
 };
 use crate::source::{FileId, Span};
 
@@ -167,6 +167,16 @@ macro_rules! traversal {
                         }
                         Declaration::Premise(Premise::Ring(relation)) => self.relation(relation),
                         Declaration::Roles(members) => self.visit_all(members, Self::member),
+                        Declaration::Connection(Connection { ends, is_exclusive: _ }) => {
+                            self.visit_all(ends, Self::term)
+                        }
+                        Declaration::AwaitingTimer(awaiting) => {
+                            let AwaitingTimer { timer, request, condition } =
+                                &$($mutable)? **awaiting;
+                            self.atom(timer);
+                            self.atom(request);
+                            self.visit_all(condition, Self::atom);
+                        }
                         Declaration::Drift(steps) => self.term(steps),
                         Declaration::Timely(span) => self.span(span),
                         Declaration::Assume(assumptions) => {
@@ -216,7 +226,7 @@ macro_rules! traversal {
                         Declaration::Const(constants) => {
                             for (name, value) in constants {
                                 self.name(name);
-                                self.term(value);
+                                self.expr(value);
                             }
                         }
                         Declaration::Message(name, columns) => self.signature(name, columns),
@@ -260,7 +270,7 @@ macro_rules! traversal {
                         NetworkMember::Node(node) => self.term(node),
                         NetworkMember::Role(name, size) => {
                             self.relation(name);
-                            self.term(size);
+                            self.expr(size);
                         }
                     }
                 }

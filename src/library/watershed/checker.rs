@@ -179,6 +179,12 @@ impl Checker {
         self
     }
 
+    /// Allows this many disconnects in a run. Each breaks a connection that the program declares.
+    pub fn disconnects(mut self, count: u32) -> Self {
+        self.settings.options.faults.disconnects = count.min(MAX_FAULTS);
+        self
+    }
+
     /// Allows this many crashes in a run. Each stops a node forever.
     pub fn crashes(mut self, count: u32) -> Self {
         self.settings.options.faults.crashes = count.min(MAX_FAULTS);

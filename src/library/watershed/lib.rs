@@ -55,6 +55,7 @@ pub use {questions::memory, questions::solver, syntax};
 
 /// What a question is about. The methods of [`Checker`] set these fields.
 pub mod settings {
+    pub use dedalus::program::FaultKind;
     pub use explorer::reduction::Reductions;
     pub use model::{FaultOptions, ResolveOptions};
     pub use questions::Settings;

@@ -380,7 +380,7 @@ fn log_option_hints(case: &ConformCase<'_>) -> Vec<String> {
 /// enforces the limits.
 fn input_limit_hints(program: &Program, run: &ExplainingRun) -> Vec<String> {
     let mut hints = Vec::new();
-    for rule in &program.environment.inputs {
+    for rule in program.may_rules() {
         let offers = run.schedule.steps().flat_map(|step| &step.input);
         let taken = offers.filter(|offer| offer.relation == rule.offer).count();
         if rule.limit.is_some_and(|limit| taken > limit as usize) {

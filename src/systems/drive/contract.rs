@@ -1,9 +1,9 @@
 //! What `drive` judges, and what each reply must list for that.
 //!
 //! Goals and guards read three kinds of relation of a node. The adapter *reports* state and events.
-//! We *supply* inputs, the timers that fire, and `restarted`. The rest is *defined* by rules that
-//! are no part of the protocol, or that read only static facts. Anything else is an error, and so
-//! is an event that would come from both us and the adapter.
+//! We *supply* inputs, the timers that fire, `restarted` and `disconnected`. The rest is *defined*
+//! by rules that are no part of the protocol, or that read only static facts. Anything else is an
+//! error, and so is an event that would come from both us and the adapter.
 
 mod moments;
 mod ordering;
@@ -202,7 +202,8 @@ impl Contract {
 }
 
 fn is_guard(program: &Program, rule: &Rule) -> bool {
-    program.input_rule(rule.head.relation).is_some()
+    let offer = rule.head.relation;
+    program.input_rule(offer).is_some() && !program.serves_connections(offer)
 }
 
 fn is_of_protocol(program: &Program, rule: &Rule) -> bool {
@@ -446,6 +447,7 @@ fn default_origin(program: &Program, id: RelationId, is_in_protocol: bool) -> Or
         program.is_derived_only_from_offers(id)
             || program.input_rule(id).is_some()
             || program.environment.restarted == Some(id)
+            || program.connections().is_some_and(|it| it.disconnected == Some(id))
             || (relation.is_edb() && has_timed_fact)
     };
 
@@ -454,6 +456,8 @@ fn default_origin(program: &Program, id: RelationId, is_in_protocol: bool) -> Or
         Origin::Missing
     } else if is_supplied {
         Origin::Supplied
+    } else if program.is_connection_event(id) {
+        Origin::Missing
     } else if is_in_protocol || has_timed_fact || is_blank || relation.kind == RelationKind::Event {
         Origin::Missing
     } else {

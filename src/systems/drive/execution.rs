@@ -1,13 +1,15 @@
 //! Takes a real system through one run, step by step.
 //!
-//! A step is one request, with two exceptions that keep the meaning of `check`. The inputs with
-//! `@1` take one request each, but share the step of `start`. An *idle* step takes none: it ends
-//! the node's events, and lets history see its state.
+//! A step is one request, with three exceptions that keep the meaning of `check`. The inputs with
+//! `@1` take one request each, but share the step of `start`. `connected` shares the step that
+//! first uses the connection. An *idle* step takes no request: it ends the node's events, and lets
+//! history see its state.
 
 mod rounds;
 
 use crate::adapter::{AdapterError, Event};
 use crate::codes;
+use crate::connections::Connection;
 use crate::contract::Contract;
 use crate::failure::{Abort, FailureKind, Stop};
 use crate::host::{self, Host, Report, SentMessage};
@@ -161,10 +163,17 @@ impl Execution<'_> {
             ),
             DrivenTrigger::Message { .. } => unless(
                 self.network
-                    .messages
                     .deliverable()
                     .any(|copy| copy.to == node && copy.message.trigger() == *trigger),
                 "no such message can arrive",
+            ),
+            DrivenTrigger::Disconnect(_) => unless(
+                self.network.connections.disconnects(node).contains(trigger),
+                "no such connection is open",
+            ),
+            DrivenTrigger::Notice { .. } => unless(
+                self.network.connections.notices(node).contains(trigger),
+                "the peer has not given up that connection",
             ),
         }
     }
@@ -200,7 +209,7 @@ impl Execution<'_> {
         let step = &mut self.steps[index];
         let events = events(self.contract, step);
         let change = self.monitor.add_step(node, &step.report.state, &events, step.faults.crash)?;
-        self.network.add_step(index, step);
+        step.cut_off = self.network.add_step(index, step);
         let has_changed = change.is_some();
         if let Some(recorded) = change {
             step.recorded = recorded;
@@ -214,7 +223,10 @@ impl Execution<'_> {
     }
 
     /// Returns a step as it is before the adapter has replied.
-    fn prepare(&self, node: NodeId, trigger: DrivenTrigger) -> RealStep {
+    fn prepare(&mut self, node: NodeId, trigger: DrivenTrigger) -> RealStep {
+        let reads = self.network.connection_read(node, &trigger);
+        let connection_events = self.network.connections.begin_step(node, &trigger, reads);
+
         let previous = self.latest_report(node);
         let mut inputs = Vec::new();
         let mut received = None;
@@ -230,7 +242,10 @@ impl Execution<'_> {
                 let message = sender.report.message(node, position);
                 received = message.map(|message| (sender.node, message.clone()));
             }
-            DrivenTrigger::Idle | DrivenTrigger::Restart => {}
+            DrivenTrigger::Idle
+            | DrivenTrigger::Restart
+            | DrivenTrigger::Disconnect(_)
+            | DrivenTrigger::Notice { .. } => {}
         }
 
         let report = previous.map(|it| Report {
@@ -246,6 +261,8 @@ impl Execution<'_> {
             is_start: previous.is_none(),
             report: report.unwrap_or_default(),
             faults: DrivenFaults::default(),
+            connection_events,
+            cut_off: Vec::new(),
             recorded: Vec::new(),
         }
     }
@@ -259,14 +276,17 @@ impl Execution<'_> {
         let received = step.received.clone();
         let requests = match &received {
             Some((from, message)) => {
-                vec![Event::Deliver { from: node_name(self.program, *from), body: &message.body }]
+                let from = node_name(self.program, *from);
+                let delivery = Event::Deliver { from, body: &message.body };
+                connection_requests(self.program, step).chain([delivery]).collect()
             }
             None => local_requests(self.program, step),
         };
 
+        let count = requests.len();
         let mut earlier_facts = Vec::new();
         for (index, request) in requests.into_iter().enumerate() {
-            if index > 0 {
+            if index > 0 && index + step.inputs.len() >= count {
                 earlier_facts.push(&step.report.state | &step.report.events);
             }
             let reply = self
@@ -360,7 +380,18 @@ fn local_requests<Body>(program: &Program, step: &RealStep) -> Vec<Event<Body>> 
         _ => step.is_start.then_some(Event::Start),
     };
     let inputs = step.inputs.iter().map(|fact| Event::Input { fact: fact.to_json(program) });
-    boot.into_iter().chain(inputs).collect()
+    boot.into_iter().chain(connection_requests(program, step)).chain(inputs).collect()
+}
+
+/// Returns the requests that tell a node about its connections.
+fn connection_requests<Body>(
+    program: &Program,
+    step: &RealStep,
+) -> impl Iterator<Item = Event<Body>> {
+    let request = |name| move |it: &Connection| Event::Input { fact: it.fact(program, name) };
+    let events = &step.connection_events;
+    let ended = events.disconnected.iter().map(request("disconnected"));
+    ended.chain(events.connected.iter().map(request("connected")))
 }
 
 fn no_reply(program: &Program, step: &RealStep, error: AdapterError) -> Stop {
@@ -409,6 +440,13 @@ fn events(contract: &Contract, step: &RealStep) -> Vec<RealFact> {
         && let Some(relation) = contract.program.environment.restarted
     {
         events.push(RealFact { relation, values: Vec::new() });
+    }
+
+    let program = &contract.program;
+    if let Some(connection) = step.connection_events.disconnected
+        && program.connections().is_some_and(|it| it.disconnected.is_some())
+    {
+        events.extend(RealFact::from_json(program, &connection.fact(program, "disconnected")));
     }
     events
 }

@@ -179,7 +179,9 @@ impl Report {
         let mut counts = self.sent.iter().counts_by(|message| message.to);
         for message in reply.sent {
             let to = addressee(program, &message.to)?;
-            let relation = relation_of_label(contract, &message)?;
+            let is_on_connection = program.connections().is_some()
+                && node_named(program, node).is_some_and(|from| program.are_connected(from, to));
+            let relation = relation_of_label(contract, &message, is_on_connection)?;
             let count = counts.entry(to).or_default();
             let Message { body, label, .. } = message;
             self.sent.push(SentMessage { to, position: *count, body, label, relation });
@@ -304,6 +306,7 @@ fn can_be_sent(program: &Program, relation: RelationId) -> bool {
 fn relation_of_label(
     contract: &Contract,
     message: &Message<StoredBody>,
+    is_on_connection: bool,
 ) -> Result<Option<RelationId>, Abort> {
     let program = &contract.program;
     let label = &message.label;
@@ -319,7 +322,7 @@ fn relation_of_label(
         ("`--follow` needs its whole fact", r#"add all columns, as in `"as": ["append", 3, "x"]`"#)
     } else if contract.follows && named.is_some_and(|it| program.is_timer(it)) {
         ("that is a timer, which is no message", "list it in `timers`, or use another label")
-    } else if orders_by_name && relation.is_none() {
+    } else if orders_by_name && relation.is_none() && !is_on_connection {
         (
             "the model orders messages by their names",
             r#"name a message of the model, as in `"as": ["append"]` for `message append(index);`"#,

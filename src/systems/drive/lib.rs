@@ -13,6 +13,7 @@
 //   contract   the goals, what replies must list for them, and what cannot be judged
 //   monitor    evaluates goals and guards on the replies
 //   network    the messages in flight and the timers, and which of them can arrive
+//   connections   which connections a node reads and writes, and how they end
 //   execution  takes the steps of a run, and ends it with fair rounds
 //   random, witnesses, shrinking   the three sources of steps
 //   log        a run as a log, which the protocol rules can follow
@@ -23,6 +24,7 @@
 mod adapter;
 mod answer;
 pub mod codes;
+mod connections;
 mod contract;
 mod execution;
 mod failure;

@@ -99,6 +99,9 @@ fn line(contract: &Contract, step: &RealStep) -> Json {
     if !program.environment.timers.is_empty() {
         line["timers"] = report.timers.iter().map(|timer| timer.to_json(program)).collect();
     }
+    if let Some(connection) = step.connection_events.disconnected {
+        line["disconnected"] = json!(node_name(program, connection.peer));
+    }
     if step.faults.crash {
         line["crash"] = json!(true);
     }
@@ -223,7 +226,8 @@ fn require_single_steps(
         let Ok(idle) = simulation.deliver(&ScheduledStep::new(node, [])) else { continue };
         simulation.rewind(saved);
         let written = |facts: &FactSet| {
-            facts.filtered(|fact| !program.checks_declaration(fact.relation)).to_set()
+            let is_hidden = |it| program.checks_declaration(it) || program.serves_connections(it);
+            facts.filtered(|fact| !is_hidden(fact.relation)).to_set()
         };
         // A kept view is stored one step after it first holds, which changes nothing.
         let changed = &(&written(&idle.carried) - &idle.derived.to_set())

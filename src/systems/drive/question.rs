@@ -12,7 +12,7 @@ use crate::values::{RealFact, node_named};
 use crate::witnesses::{self, Claim, GivenRun};
 use crate::{Adapter, DriveVerdict, log, shrinking};
 use dedalus::diagnostic::Diagnostic;
-use dedalus::program::unsupported::{Construct, Unsupported};
+use dedalus::program::unsupported::{AWAITS, Construct, Unsupported};
 use dedalus::program::{Fault, FaultKind, Program, Property, PropertyKind, RelationId};
 use dedalus::schedule::Schedule;
 use itertools::Itertools as _;
@@ -28,12 +28,15 @@ use witness::file::driven::{DrivenRuns, DrivenStep, DrivenTrigger};
 /// What `drive` rejects.
 pub const UNSUPPORTED: Unsupported = Unsupported {
     subject: "`drive`",
-    constructs: &[(
-        &[Construct::Drift],
-        codes::UNDRIVABLE,
-        "real nodes take no idle steps that could be counted",
-    )],
-    instead: "compare the durations of timers, as in `timer lease < takeover`",
+    constructs: &[
+        (
+            &[Construct::Drift],
+            codes::UNDRIVABLE,
+            "real nodes take no idle steps that could be counted",
+        ),
+        (&[AWAITS], codes::UNDRIVABLE, "replies do not say which real message answers a request"),
+    ],
+    instead: "use plain timers, and compare their durations, as in `timer lease < takeover`",
 };
 
 const DEFAULT_MAX_ROUNDS: usize = 100;

@@ -152,7 +152,9 @@ impl<'p> Walk<'p> {
             }
             let candidates = self.candidates(execution);
             let is_stuck = candidates.is_empty();
-            if (is_stuck || self.one_in(self.fault_odds)) && self.try_node_fault(execution)? {
+            if (is_stuck || self.one_in(self.fault_odds))
+                && (self.try_disconnect(execution)? || self.try_node_fault(execution)?)
+            {
                 continue;
             }
             let Ok(Candidate { node, trigger, .. }) =
@@ -210,7 +212,7 @@ impl<'p> Walk<'p> {
 
     fn candidates(&mut self, execution: &Execution<'_>) -> Vec<Candidate> {
         let mut candidates = Vec::new();
-        for copy in execution.network.messages.deliverable() {
+        for copy in execution.network.deliverable() {
             let speed = self.speed(Source::Link { from: copy.from, to: copy.to })
                 * self.speed(Source::Relation(copy.relation))
                 * self.speed(Source::Message {
@@ -252,6 +254,9 @@ impl<'p> Walk<'p> {
             ));
         }
 
+        let notices = execution.network.connections.notices(node);
+        triggers.extend(notices.into_iter().map(|notice| (None, notice)));
+
         let is_allowed = |&(rule, offer): &(usize, &DrivenTrigger)| match &self.prescribed {
             Some(prescribed) if is_optional(program, offer) => {
                 prescribed[node].front().is_some_and(|next| is_same_input(next, offer))
@@ -274,6 +279,28 @@ impl<'p> Walk<'p> {
         let kind = **left.choose(&mut self.generator)?;
         self.faults_left.entry(kind).and_modify(|left| *left -= 1);
         Some(kind)
+    }
+
+    /// Breaks a connection, and returns whether it has. It leaves half of the occasions to restarts
+    /// and crashes, as long as one of those is left.
+    fn try_disconnect(&mut self, execution: &mut Execution<'_>) -> Result<bool, Stop> {
+        let is_left = |kind| self.faults_left.get(&kind) > Some(&0);
+        let has_rival = is_left(FaultKind::Restart) || is_left(FaultKind::Crash);
+        if !is_left(FaultKind::Disconnect) || has_rival && self.one_in(2) {
+            return Ok(false);
+        }
+
+        let mut disconnects = Vec::new();
+        for node in execution.running_nodes() {
+            let triggers = execution.network.connections.disconnects(node);
+            disconnects.extend(triggers.into_iter().map(|trigger| (node, trigger)));
+        }
+        let Some((node, trigger)) = disconnects.choose(&mut self.generator) else {
+            return Ok(false);
+        };
+        self.use_fault(&[FaultKind::Disconnect]);
+        self.take(execution, *node, trigger.clone())?;
+        Ok(true)
     }
 
     /// Restarts or crashes a node between its handlers, and returns whether that was possible. Half

@@ -1,9 +1,11 @@
 //! The record of what a real system did, and the comparison of two outcomes.
 
+use crate::connections::ConnectionEvents;
 use crate::contract::Contract;
 use crate::failure::{Failure, FailureKind};
 use crate::host::{Report, SentMessage};
 use crate::monitor::Outcome;
+use crate::network::MessageName;
 use crate::values::{RealFact, node_name};
 use dedalus::program::{NodeId, Program, RelationId};
 use std::collections::BTreeSet;
@@ -23,6 +25,9 @@ pub(crate) struct RealStep {
     /// Without a reply, this has the state and the timers of the node's previous step.
     pub report: Report,
     pub faults: DrivenFaults,
+    pub connection_events: ConnectionEvents,
+    /// The messages of this or earlier steps that are lost with a connection, by addressee.
+    pub cut_off: Vec<(NodeId, MessageName)>,
     /// What it adds to the history. The first value of each fact is its location.
     pub recorded: Vec<RealFact>,
 }
@@ -33,7 +38,8 @@ impl RealStep {
         self.trigger == DrivenTrigger::Idle && !self.is_start && self.inputs.is_empty()
     }
 
-    /// Whether it handles an input, a timer, a message or a restart. Answers count only these.
+    /// Whether it handles an input, a timer, a message, a restart or the end of a connection.
+    /// Answers count only these.
     pub(crate) fn is_counted(&self) -> bool {
         self.trigger != DrivenTrigger::Idle || !self.inputs.is_empty()
     }
@@ -42,6 +48,7 @@ impl RealStep {
     pub(crate) fn repeats(&self, other: &RealStep) -> bool {
         (self.node, &self.inputs, &self.received, &self.report, &self.recorded)
             == (other.node, &other.inputs, &other.received, &other.report, &other.recorded)
+            && self.connection_events == other.connection_events
     }
 
     /// Returns how often one of its messages can arrive.
@@ -51,7 +58,13 @@ impl RealStep {
                 *position == message.position && *to == node_name(program, message.to)
             })
         };
-        if is_among(&self.faults.lost) {
+        // A crash cannot leave a gap in a connection.
+        let is_behind_loss = |(to, position): &(String, usize)| {
+            *position < message.position
+                && *to == node_name(program, message.to)
+                && program.are_connected(self.node, message.to)
+        };
+        if is_among(&self.faults.lost) || self.faults.lost.iter().any(is_behind_loss) {
             0
         } else if is_among(&self.faults.duplicated) {
             2

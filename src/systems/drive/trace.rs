@@ -4,6 +4,7 @@
 use crate::contract::Contract;
 use crate::failure::FailureKind;
 use crate::host::{Report, SentMessage};
+use crate::network::MessageName;
 use crate::run::{RealStep, Run, RunEnd};
 use crate::values::{RealFact, excerpt, shortened};
 use conform::notation::fact_from_json;
@@ -56,6 +57,10 @@ pub(crate) fn show_choice(program: &Program, trigger: &DrivenTrigger) -> String 
         DrivenTrigger::Timer(fact) => format!("timer {}", show_json_fact(program, fact)),
         DrivenTrigger::Message { .. } => "a delivery".to_string(),
         DrivenTrigger::Restart => "a restart".to_string(),
+        DrivenTrigger::Disconnect(peer) => format!("a disconnect from {}", excerpt(peer)),
+        DrivenTrigger::Notice { peer, .. } => {
+            format!("the end of a connection to {}", excerpt(peer))
+        }
     }
 }
 
@@ -130,6 +135,7 @@ pub(crate) fn trace(contract: &Contract, sources: &SourceMap, run: &Run, title: 
             .collect(),
         latest: vec![&empty; program.nodes.len()],
         labels: BTreeMap::new(),
+        cut_off: Vec::from_iter(run.steps.iter().flat_map(|step| &step.cut_off).copied()),
         relevant,
     };
 
@@ -189,6 +195,8 @@ struct TraceWriter<'t> {
     latest: Vec<&'t Report>,
     /// The labels of the steps that have a row, by their indices.
     labels: BTreeMap<usize, String>,
+    /// The messages that are lost with a connection, by addressee.
+    cut_off: Vec<(NodeId, MessageName)>,
 }
 
 impl<'t> TraceWriter<'t> {
@@ -202,7 +210,7 @@ impl<'t> TraceWriter<'t> {
             let is_failing = run.end == RunEnd::Cut
                 && index + 1 == run.steps.len()
                 && kind != Some(FailureKind::Unavailable);
-            let mut effects = self.effects(step, before);
+            let mut effects = self.effects(index, step, before);
             if is_failing && matches!(kind, Some(FailureKind::Error | FailureKind::Hang)) {
                 effects = vec![(StepEffectKind::Fault, "no reply".to_string())];
             } else if effects.is_empty() && (step.is_counted() || is_failing) {
@@ -218,7 +226,7 @@ impl<'t> TraceWriter<'t> {
             } else {
                 None
             };
-            let lost = step.report.sent.iter().filter(|it| step.copies(self.program, it) == 0);
+            let lost = step.report.sent.iter().filter(|it| self.copies(index, step, it) == 0);
             rows.push(TraceRow {
                 label,
                 node: step.node.index(),
@@ -235,12 +243,24 @@ impl<'t> TraceWriter<'t> {
         rows
     }
 
+    /// Returns how often a message of the step with this index can arrive.
+    fn copies(&self, index: usize, step: &RealStep, message: &SentMessage) -> usize {
+        let is_message = |(to, name): &(NodeId, MessageName)| {
+            (*to, name.sent_in, name.position) == (message.to, index, message.position)
+        };
+        if self.cut_off.iter().any(is_message) { 0 } else { step.copies(self.program, message) }
+    }
+
     /// `sender` is the label of the step that has sent the message, if the step receives one.
     fn event(&self, step: &RealStep, sender: Option<&String>) -> Option<TraceEvent> {
         let program = self.program;
         if let Some((from, message)) = &step.received {
             let source = EventSource::Message { sender: from.index(), row: sender.cloned() };
             return Some(TraceEvent::new(show_message(program, message), source));
+        }
+        if let Some(connection) = step.connection_events.disconnected {
+            let fact = show_json_fact(program, &connection.fact(program, "disconnected"));
+            return Some(TraceEvent::new(fact, EventSource::Input));
         }
         let (fact, source) = match &step.trigger {
             DrivenTrigger::Input { fact, .. } => (fact, EventSource::Input),
@@ -260,6 +280,8 @@ impl<'t> TraceWriter<'t> {
             )
         } else if step.trigger == DrivenTrigger::Restart {
             "restarts".to_string()
+        } else if let Some(connection) = step.connection_events.disconnected {
+            show_json_fact(program, &connection.fact(program, "disconnected"))
         } else if step.is_idle() {
             "no message".to_string()
         } else if step.is_counted() {
@@ -269,7 +291,12 @@ impl<'t> TraceWriter<'t> {
         }
     }
 
-    fn effects(&self, step: &RealStep, before: &Report) -> Vec<(StepEffectKind, String)> {
+    fn effects(
+        &self,
+        index: usize,
+        step: &RealStep,
+        before: &Report,
+    ) -> Vec<(StepEffectKind, String)> {
         let program = self.program;
         let after = &step.report;
         let mut texts = self.changes(&before.state, &after.state);
@@ -287,9 +314,13 @@ impl<'t> TraceWriter<'t> {
 
         let mut effects =
             Vec::from_iter(texts.into_iter().map(|text| (StepEffectKind::Plain, text)));
-        for ((message, copies), alike) in
-            &after.sent.iter().chunk_by(|it| (show_message(program, it), step.copies(program, it)))
-        {
+        if let DrivenTrigger::Disconnect(peer) = &step.trigger {
+            let text = format!("the connection to {} breaks", excerpt(peer));
+            effects.insert(0, (StepEffectKind::Fault, text));
+        }
+        let describe =
+            |it: &&SentMessage| (show_message(program, it), self.copies(index, step, it));
+        for ((message, copies), alike) in &after.sent.iter().chunk_by(describe) {
             let addressees = alike.map(|message| program.show_node(message.to)).join(", ");
             let (kind, fate) = match copies {
                 0 => (StepEffectKind::Fault, " (lost)"),

@@ -139,6 +139,7 @@ pub(crate) fn not_taken(DriveResult { model, findings, .. }: &DriveResult) -> Ve
     let rules = model.program.environment.inputs.iter().enumerate();
     let unused =
         rules.filter(|(index, rule)| rule.limit != Some(0) && !findings.applied.contains(index));
+    let unused = unused.filter(|(_, rule)| !model.program.serves_connections(rule.offer));
     unused.map(|(_, rule)| model.program.relation(rule.relation).name.clone()).collect()
 }
 

@@ -15,7 +15,7 @@ use crate::run::Run;
 use crate::trace::show_choice;
 use crate::values::{RealFact, node_name};
 use dedalus::diagnostic::Diagnostic;
-use dedalus::program::{Fact, LocatedFact, NodeId, Program, Property};
+use dedalus::program::{ConnectionPart, Fact, LocatedFact, NodeId, Program, Property, Value};
 use dedalus::schedule::{Schedule, ScheduledStep};
 use handlers::{Handler, Handlers, is_idle};
 use itertools::Itertools as _;
@@ -244,6 +244,9 @@ impl Guide<'_> {
         record: &StepRecord,
     ) -> Result<DrivenTrigger, Stop> {
         let program = self.program;
+        if let Some(peer) = record.disconnected_peer(program) {
+            return Ok(self.disconnection(execution, record, peer));
+        }
         if let Some(offer) = &record.input {
             let rule = program.input_rule(offer.relation).expect("an input is an offer");
             return Ok(DrivenTrigger::Input {
@@ -251,12 +254,36 @@ impl Guide<'_> {
                 fact: RealFact::of_model(program, offer).to_json(program),
             });
         }
-        let Some(delivered) = record.delivered.first() else { return Ok(DrivenTrigger::Idle) };
-        let fact = RealFact::of_model(program, &delivered.fact);
+        let Some(received) = record.written_deliveries(program).into_iter().next() else {
+            return Ok(DrivenTrigger::Idle);
+        };
+        let fact = RealFact::of_model(program, &received.fact);
         if program.is_timer(fact.relation) {
             return Ok(DrivenTrigger::Timer(fact.to_json(program)));
         }
         self.select_message(execution, record.node, &fact)
+    }
+
+    /// Returns the trigger for a step in which a node gets `disconnected`.
+    fn disconnection(
+        &self,
+        execution: &Execution<'_>,
+        record: &StepRecord,
+        peer: NodeId,
+    ) -> DrivenTrigger {
+        let program = self.program;
+        let name = node_name(program, peer);
+        if record.input.as_ref().is_some_and(|offer| program.is_disconnect(offer.relation)) {
+            return DrivenTrigger::Disconnect(name);
+        }
+
+        let lost = record.connection_facts(program, ConnectionPart::Loses).next();
+        if let Some([_, Value::Int(number)]) = lost.map(|fact| &fact.values[..]) {
+            return DrivenTrigger::Notice { peer: name, connection: *number as u32 };
+        }
+        // A write to a crashed peer repeats the event for the newest connection.
+        let connection = execution.network.connections.newest(record.node, peer);
+        DrivenTrigger::Notice { peer: name, connection }
     }
 
     fn select_message(
@@ -292,7 +319,8 @@ impl Guide<'_> {
     /// Whether different real messages in flight stand for copies of a fact. The model tells those
     /// apart only on an ordered channel, so otherwise its run does not say which one arrives.
     fn has_unequal_copies(&self, execution: &Execution<'_>, to: NodeId, fact: &RealFact) -> bool {
-        if self.program.connection(fact.relation).is_some() {
+        let mut delivered = self.records[self.real_steps.len()].delivered.iter();
+        if delivered.any(|it| self.program.connection(it.fact.relation).is_some()) {
             return false;
         }
         let mut copies = Vec::new();
@@ -359,7 +387,8 @@ impl Guide<'_> {
         let mut messages = Vec::new();
         for record in &self.records[start..end] {
             for sent in record.sent.iter().filter(|it| program.is_message(it.fact.relation)) {
-                let fact = RealFact::of_model(program, &sent.fact);
+                let Some(written) = program.as_written(&sent.fact) else { continue };
+                let fact = RealFact::of_model(program, &written);
                 messages.push(ModelMessage { to: sent.node, fact, copies: record.copies(sent) });
             }
         }

@@ -73,13 +73,22 @@ impl QuestionLimits {
 
 /// Returns whether a run can have any fault.
 pub fn allows_faults(faults: &FaultOptions) -> bool {
+    allows_faults_of_nodes(faults) || faults.disconnects > 0
+}
+
+fn allows_faults_of_nodes(faults: &FaultOptions) -> bool {
     faults.omissions + faults.crashes + faults.restarts + faults.duplications > 0
 }
 
 /// Returns an error if nodes are named as faulty although no faults are allowed.
 pub fn faulty_without_faults(faults: &FaultOptions) -> Option<Diagnostic> {
-    if faults.nodes.is_none() || allows_faults(faults) {
+    if faults.nodes.is_none() || allows_faults_of_nodes(faults) {
         return None;
+    }
+    if faults.disconnects > 0 {
+        let message = "`--faulty` says which nodes can fail, but any connection can break";
+        let help = "remove it, or add for example `--restarts 1`";
+        return Some(Diagnostic::new(codes::FAULT_PARAMETERS, message).help(help));
     }
     let message = "`--faulty` says which nodes can fail, but no option allows faults";
     Some(Diagnostic::new(codes::FAULT_PARAMETERS, message).help("add for example `--crashes 1`"))

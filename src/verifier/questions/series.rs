@@ -83,8 +83,8 @@ impl CounterexampleRuns {
     }
 
     /// Returns the number of runs that have a fault.
-    pub fn faulty_runs(&self) -> usize {
-        let has_fault = |run: &&Schedule| run.steps().any(|step| !step.faults.is_empty());
+    pub fn faulty_runs(&self, program: &Program) -> usize {
+        let has_fault = |run: &&Schedule| run.steps().any(|step| step.has_faults(program));
         self.schedules().iter().filter(has_fault).count()
     }
 

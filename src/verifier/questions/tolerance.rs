@@ -278,6 +278,7 @@ fn with_only(kind: Option<FaultKind>, settings: &Settings) -> Settings {
         Some(FaultKind::Crash) => FaultOptions { crashes: all.crashes, ..none },
         Some(FaultKind::Restart) => FaultOptions { restarts: all.restarts, ..none },
         Some(FaultKind::Duplication) => FaultOptions { duplications: all.duplications, ..none },
+        Some(FaultKind::Disconnect) => FaultOptions { disconnects: all.disconnects, ..none },
     };
     settings
 }

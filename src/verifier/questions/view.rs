@@ -97,14 +97,12 @@ pub(crate) fn relation_names(program: &Program, relations: &[RelationId]) -> Str
 
 fn channel_rows(program: &Program) -> Vec<LabeledRow> {
     const IN_ORDER: &str = "from one node to another arrive in the order sent";
-    if program.order == DeliveryOrder::Any {
-        return Vec::new();
-    }
+    let mut texts = Vec::from_iter(program.connections().map(|_| scope::connections(program)));
 
     // The order of a causal connection goes without saying.
-    let mut texts = Vec::new();
     let connections = &program.delivery.connections;
-    if connections.is_empty() && !program.is_causal_connection(0) {
+    let is_ordered = program.order != DeliveryOrder::Any;
+    if is_ordered && connections.is_empty() && !program.is_causal_connection(0) {
         texts.push(format!("fifo: messages {IN_ORDER}"));
     }
     for (connection, relations) in (0..).zip(connections) {
@@ -114,7 +112,7 @@ fn channel_rows(program: &Program) -> Vec<LabeledRow> {
         }
     }
     for sorted in &program.delivery.sorted_sends {
-        let names = relation_names(program, &sorted.relations());
+        let names = relation_names(program, &sorted.relations(program));
         texts.push(format!("fifo: each step sends {names} in increasing order of {}", sorted.name));
     }
     texts.into_iter().map(|text| LabeledRow::new("channels", text)).collect()
@@ -179,6 +177,7 @@ fn may_row(program: &Program) -> Option<LabeledRow> {
 
 fn must_row(program: &Program) -> Option<LabeledRow> {
     let rules = program.environment.inputs.iter().filter(|rule| rule.is_fair);
+    let rules = rules.filter(|rule| !program.serves_connections(rule.relation));
     let names: Vec<String> =
         rules.map(|rule| program.relation(rule.relation).name.clone()).unique().collect();
     if names.is_empty() {
@@ -192,10 +191,11 @@ fn faults_row(program: &Program) -> Option<LabeledRow> {
     if !program.faults.allow_any() {
         return None;
     }
-    let mut text = format!("at most {}", fault_limits(&program.faults));
+    let mut text = format!("at most {}", assumed_faults(&program.faults));
     if let Some(faulty) = &program.faults.nodes {
         let names = program.show_nodes(faulty);
-        text += &format!(", only in steps of {}", listed(&names, MAX_NAMES));
+        let which = if program.faults.disconnects > 0 { "; the others" } else { "," };
+        text += &format!("{which} only in steps of {}", listed(&names, MAX_NAMES));
     }
     Some(LabeledRow::new("faults", text))
 }
@@ -206,6 +206,12 @@ pub fn fault_limits(limits: &FaultLimits) -> String {
     let allowed: Vec<String> =
         allowed.map(|kind| counted(limits.max(kind).into(), kind.name())).collect();
     if allowed.is_empty() { "0 faults".to_string() } else { allowed.join(", ") }
+}
+
+/// Like [`fault_limits`], but also says what is assumed of a disconnect.
+pub(crate) fn assumed_faults(limits: &FaultLimits) -> String {
+    let remark = if limits.disconnects > 0 { ", which both ends notice" } else { "" };
+    format!("{}{remark}", fault_limits(limits))
 }
 
 /// Returns the name, source and argument of a theorem, or the name and argument of each rule of a
@@ -286,18 +292,12 @@ pub fn replay_or_save_steps(
 
 /// Returns the arguments that allow the faults of a program, such as `--omissions`, `1`.
 pub fn fault_arguments(program: &Program) -> Vec<String> {
-    let FaultLimits { omissions, crashes, restarts, duplications, ref nodes, .. } = program.faults;
-    let limits = [
-        ("--omissions", omissions),
-        ("--crashes", crashes),
-        ("--restarts", restarts),
-        ("--duplications", duplications),
-    ];
+    let limits = FaultKind::ALL.map(|kind| (kind.option(), program.faults.max(kind)));
     let mut arguments = Vec::new();
     for (option, limit) in limits.into_iter().filter(|&(_, limit)| limit > 0) {
         arguments.extend([option.to_string(), limit.to_string()]);
     }
-    if let Some(nodes) = nodes {
+    if let Some(nodes) = &program.faults.nodes {
         let names = program.show_nodes(nodes).join(",");
         arguments.extend(["--faulty".to_string(), names]);
     }

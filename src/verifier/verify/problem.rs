@@ -133,7 +133,8 @@ pub struct Problem<'p> {
     /// The analysis of its rules.
     pub analysis: &'p Analysis,
     /// If the program reads the size of a role: the one that [counts it](Analysis::any_size), with
-    /// the same question. Proofs and other instances are about that.
+    /// the same question. If it has connections: the one
+    /// [without the excluded faults](Program::without_excluded_faults). Proofs are about that.
     pub any_size: Option<(Arc<Program>, &'p Analysis)>,
     /// The questions to decide.
     pub goals: Goals,
@@ -248,7 +249,9 @@ impl<'p> Problem<'p> {
 /// Returns [`Problem::any_size`]. Callers may have changed the goals, the faults or the guarantees
 /// of `program` since it was analyzed, so those are taken from it.
 fn any_size<'p>(program: &Program, analysis: &'p Analysis) -> Option<(Arc<Program>, &'p Analysis)> {
-    let general = analysis.any_size.as_ref()?.as_ref().ok()?;
+    let Some(Ok(general)) = &analysis.any_size else {
+        return Some((Arc::new(program.without_excluded_faults()?), analysis));
+    };
     let asked = Program {
         outputs: program.outputs.clone(),
         outputs_declared: program.outputs_declared,
@@ -264,5 +267,6 @@ fn any_size<'p>(program: &Program, analysis: &'p Analysis) -> Option<(Arc<Progra
         },
         ..general.program.clone()
     };
+    let asked = asked.without_excluded_faults().unwrap_or(asked);
     Some((Arc::new(asked), &general.analysis))
 }

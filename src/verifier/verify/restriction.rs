@@ -5,7 +5,7 @@
 
 use crate::knowledge::Evidence;
 use crate::problem::{Goal, Goals};
-use dedalus::program::{Expr, Feature, Program, RelationId};
+use dedalus::program::{DeliveryOrder, Expr, Feature, Program, RelationId};
 use itertools::Itertools;
 use prover::ProofAssumption;
 use std::collections::BTreeSet;
@@ -19,6 +19,8 @@ pub enum Restriction {
     /// The messages of a step are queued by a column. This is an index into
     /// [`Delivery::sorted_sends`](dedalus::program::Delivery::sorted_sends).
     SortedSends(usize),
+    /// Messages between the declared ends travel on connections, and timers await their answers.
+    Connections,
     /// The first timer is shorter than the second.
     Shorter(RelationId, RelationId),
     /// No node gets more than this many steps ahead of another.
@@ -39,7 +41,7 @@ pub enum Restriction {
     RoleSize {
         /// Its index in [`Premises::sizes`](dedalus::program::Premises::sizes).
         index: usize,
-        /// Whether it sizes several roles.
+        /// Whether that excludes some sizes, because it sizes several roles, or only indirectly.
         is_shared: bool,
     },
     /// The [constants in rules](dedalus::program::Premises::constants) keep their values, although
@@ -62,7 +64,7 @@ impl Restriction {
         use Restriction::*;
         match self {
             Assumed(_) | Drift(_) | Timely | FaultFreeInputs => true,
-            SortedSends(_) | Shorter(..) => true,
+            SortedSends(_) | Connections | Shorter(..) => true,
             Valuation(_) | Comparison(_) => true,
             IntegerUnknowns(_) | IntegerInputs(_) | NoRuntimeError => true,
             RoleSize { is_shared, .. } => *is_shared,
@@ -111,6 +113,8 @@ fn of_feature(program: &Program, feature: Feature) -> Vec<Restriction> {
             let roles = Vec::new();
             vec![Restriction::Assumed(ProofAssumption::Serial(roles, nodes))]
         }
+        Connections => vec![Restriction::Connections],
+        Fifo if program.order == DeliveryOrder::Any => Vec::new(),
         Fifo => vec![Restriction::Assumed(ProofAssumption::Fifo)],
         SortedSends => {
             (0..program.delivery.sorted_sends.len()).map(Restriction::SortedSends).collect()
@@ -124,11 +128,12 @@ fn of_feature(program: &Program, feature: Feature) -> Vec<Restriction> {
         Timely => vec![Restriction::Timely],
         Inputs => {
             let rules = program.environment.inputs.iter();
-            let limited = rules.positions(|rule| rule.limit.is_some());
+            let limited = rules.positions(|rule| rule.limit.is_some() && rule.fault.is_none());
             limited.map(|index| Restriction::Assumed(ProofAssumption::InputLimit(index))).collect()
         }
         // Faults add runs, and every answer states their limits.
         Omissions | Crashes | SeenCrashes | Restarts | Duplications => Vec::new(),
+        Disconnects | CrashNotices => Vec::new(),
         // These are part of the protocol or of the question.
         Lattices | Timers | Must | History | Outcome | Choice | LocalNever | GlobalNever
         | Finally | Reachable => Vec::new(),
@@ -166,7 +171,14 @@ pub fn of_proof(
     }
 
     for (index, size) in program.premises.sizes.iter().enumerate() {
-        restrictions.insert(Restriction::RoleSize { index, is_shared: size.roles.len() > 1 });
+        let is_shared = size.roles.len() > 1 || !size.is_equal();
+        restrictions.insert(Restriction::RoleSize { index, is_shared });
+    }
+    if program.has(Feature::Connections) {
+        restrictions.insert(Restriction::Connections);
+        if program.order == DeliveryOrder::Any {
+            restrictions.remove(&Restriction::Assumed(ProofAssumption::Fifo));
+        }
     }
 
     // These parts of the program stay the same in all instances.

@@ -37,7 +37,7 @@ impl Decision {
     /// Classifies the first difference between two schedules. Returns `None` if it is not a choice
     /// at one node. Only for runs from [`crate::narrow`] is it known to be what changes the
     /// outcome.
-    pub fn between(first: &Schedule, second: &Schedule) -> Option<Decision> {
+    pub fn between(program: &Program, first: &Schedule, second: &Schedule) -> Option<Decision> {
         if first.stem == second.stem {
             return Some(Decision { kind: DecisionKind::Loop, step: first.stem.len() });
         }
@@ -52,7 +52,12 @@ impl Decision {
         let is_part = |part: &[&Fact], whole: &[&Fact]| {
             !part.is_empty() && part.len() < whole.len() && part.iter().all(|m| whole.contains(m))
         };
-        let kind = if a.deliver == b.deliver && a.input == b.input {
+        let only_disconnects = |step: &ScheduledStep, other: &ScheduledStep| {
+            step.disconnects(program) && step.clone().with_input(None) == *other
+        };
+        let kind = if only_disconnects(a, b) || only_disconnects(b, a) {
+            DecisionKind::Fault
+        } else if a.deliver == b.deliver && a.input == b.input {
             if a.faults.len().abs_diff(b.faults.len()) != 1 {
                 return None;
             }

@@ -294,7 +294,7 @@ impl StepObject {
             node: program.show_node(record.node),
             step: record.step,
             deliver,
-            from: if program.order != DeliveryOrder::Any { Some(senders) } else { None },
+            from: if program.has_ordered_channels() { Some(senders) } else { None },
             input: record.input.as_ref().map(|offer| show_input(program, record.node, offer)),
             faults: record.faults.iter().map(|fault| fault.show(program)).collect(),
             waiting: record.waiting_loops.iter().map(|steps| show_steps(program, steps)).collect(),

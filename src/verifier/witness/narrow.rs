@@ -174,9 +174,15 @@ impl Narrower<'_> {
     /// Removes faults from a stem, the last one first, until one turns out to be the decision.
     fn remove_faults(&self, stem: &mut Steps, side: usize) -> Option<Candidate> {
         for index in (0..stem.len()).rev() {
-            for fault in (0..stem[index].faults.len()).rev() {
+            let Some(step) = stem.get(index) else { continue };
+            let count = step.faults.len() + usize::from(step.disconnects(self.program));
+            for fault in (0..count).rev() {
                 let mut healthy = stem.clone();
-                healthy[index].faults.remove(fault);
+                match healthy.get_mut(index) {
+                    Some(step) if fault < step.faults.len() => drop(step.faults.remove(fault)),
+                    Some(step) if step.disconnects(self.program) => step.input = None,
+                    _ => continue,
+                }
                 let branches = [vec![stem[index].clone()], vec![healthy[index].clone()]];
                 if let Some(shorter) = self.stem_on_side(&healthy, side) {
                     *stem = shorter;
@@ -308,7 +314,7 @@ impl Narrower<'_> {
         if !self.is_divergence(runs.each_ref()) {
             return None;
         }
-        let decision = Decision::between(&runs[0].schedule(), &runs[1].schedule())?;
+        let decision = Decision::between(self.program, &runs[0].schedule(), &runs[1].schedule())?;
         Some(NarrowedRuns { runs, decision })
     }
 

@@ -6,6 +6,7 @@
 //! | [`facts`] | sets of facts, and searches in them |
 //! | [`clauses`] | the rules as the user wrote them, before shorthands were written out |
 //! | [`steps`] | what each step receives, writes and sends |
+//! | [`connections`] | the same for connections, without their hidden messages |
 //! | [`support`], [`refusal`] | why a rule fires in a step, or why it does not |
 //! | [`claim`] | the conditions of the property |
 //! | [`reasons`], [`explanation`] | the rules that brought them about, or failed to prevent them |
@@ -33,6 +34,7 @@
 mod chain;
 mod claim;
 mod clauses;
+mod connections;
 mod decision;
 mod explanation;
 mod facts;
@@ -47,6 +49,7 @@ mod support;
 mod words;
 
 pub use chain::{ChainPassage, ChainStep, Deed, TraceChain};
+pub use connections::spell_connection_event;
 pub use inspector::{ExplainedFact, Inspector};
 pub use words::{RUN_NAMES, spell_fact};
 
@@ -177,7 +180,13 @@ impl<'a> TraceSubject<'a> {
     }
 
     fn explained_runs<'s>(&'s self, clauses: &clauses::Clauses<'s>) -> Vec<steps::Run<'s>> {
-        self.runs.iter().map(|run| steps::Run::new(clauses, run)).collect()
+        let mut runs = Vec::from_iter(self.runs.iter().map(|run| steps::Run::new(clauses, run)));
+        // A step that both runs share is shown once, so its row cannot say what only one loses.
+        let shared = steps::shared_steps(&runs);
+        for run in &mut runs {
+            run.mark_losses_from(shared);
+        }
+        runs
     }
 
     /// Explains the runs, and returns their trace.

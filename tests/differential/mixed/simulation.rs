@@ -29,7 +29,14 @@ pub(super) fn options(arguments: &[String]) -> ResolveOptions {
         order: value("network").and_then(DeliveryOrder::named),
         serial: value("delivery").map(|delivery| delivery == "one"),
         drift: number("drift"),
-        faults: FaultOptions { omissions, crashes, restarts, duplications, nodes },
+        faults: FaultOptions {
+            omissions,
+            crashes,
+            restarts,
+            duplications,
+            nodes,
+            ..Default::default()
+        },
         ..ResolveOptions::default()
     }
 }

@@ -137,7 +137,7 @@ fn resized(path: &Path, size: usize) -> Option<Vec<SourceInput>> {
     let mut text = loaded.sources.file(sizes.first()?.span.file).text.clone();
     let mut inputs = vec![file];
     for term in sizes.into_iter().rev() {
-        let Some(name) = term.kind.symbol() else {
+        let Some(name) = term.as_term().and_then(|kind| kind.symbol()) else {
             text.replace_range(term.span.start as usize..term.span.end as usize, &size.to_string());
             continue;
         };

@@ -637,6 +637,7 @@ impl Generator {
         let limit =
             |fault| self.features.iter().filter(|&&feature| feature == fault).take(2).count() as u8;
         let faults = Faults {
+            disconnects: 0,
             omissions: limit(Feature::Omissions),
             crashes: limit(Feature::Crashes),
             restarts: limit(Feature::Restarts),
@@ -698,11 +699,11 @@ impl Generator {
 /// Returns the text of the program of a seed with the current [`focus`], and its limits on faults.
 pub fn text_and_faults(seed: u64) -> (String, model::FaultOptions) {
     let program = program(seed, focus());
-    let Faults { omissions, crashes, restarts, duplications } = program.faults;
+    let Faults { omissions, crashes, restarts, duplications, .. } = program.faults;
     let [omissions, crashes, restarts, duplications] =
         [omissions, crashes, restarts, duplications].map(u32::from);
     (
         program.text(),
-        model::FaultOptions { omissions, crashes, restarts, duplications, nodes: None },
+        model::FaultOptions { omissions, crashes, restarts, duplications, ..Default::default() },
     )
 }

@@ -29,12 +29,14 @@ impl Protocol {
 
     /// Returns a shell command that checks the protocol.
     pub fn command(&self) -> String {
-        let FaultOptions { omissions, crashes, restarts, duplications, nodes } = &self.faults;
+        let FaultOptions { omissions, crashes, restarts, duplications, disconnects, nodes, .. } =
+            &self.faults;
         let limits = [
             ("omissions", omissions),
             ("crashes", crashes),
             ("restarts", restarts),
             ("duplications", duplications),
+            ("disconnects", disconnects),
         ];
         let limits = limits
             .iter()

@@ -13,6 +13,7 @@ const aspects = ["earlier", "kept", "latest", "flying", "sent", "ever", "once"];
 const words = [
   ...declarations, "include", "table", "message", "lattice", "join", "function", "monotone", "morphism", "seal", "maybe",
   "delete", "may", "must", "converge", "fifo", "timer", "shared", "fixed", "ring", "forall", "lemma", "rank", ...aspects,
+  "connection", "exclusive",
 ];
 
 module.exports = grammar({
@@ -30,7 +31,7 @@ module.exports = grammar({
     program: ($) => repeat(seq($._item, choice(";", "."))),
 
     _item: ($) =>
-      choice($.include, $.declaration, $.lemma, $.rank, $.converge, $.fifo, $.timer, $.table, $.message, $.lattice, $.clause, $.seal, $.may, $.must, $.property, $.rule, $.fact),
+      choice($.include, $.declaration, $.lemma, $.rank, $.converge, $.fifo, $.connection, $.timer, $.table, $.message, $.lattice, $.clause, $.seal, $.may, $.must, $.property, $.rule, $.fact),
 
     include: ($) => seq("include", $.string),
 
@@ -51,9 +52,15 @@ module.exports = grammar({
 
     fifo: ($) => seq("fifo", optional(seq(list($._name), optional(seq("by", field("column", $._name)))))),
 
-    timer: ($) => seq("timer", list(seq($._name, repeat(seq("<", $._name))))),
+    connection: ($) => seq(optional("exclusive"), "connection", $._constant, ",", $._constant),
 
-    role: ($) => seq(field("name", $._name), "[", field("size", $._constant), "]"),
+    timer: ($) =>
+      seq(
+        "timer",
+        choice(list(seq($._name, repeat(seq("<", $._name)))), seq($.atom, "awaits", $.atom, optional(seq("while", $.atom)))),
+      ),
+
+    role: ($) => seq(field("name", $._name), "[", field("size", $._expression), "]"),
 
     message: ($) => seq("message", $.identifier, "(", optional($._names), ")"),
     table: ($) => seq("table", $.identifier, "(", optional($._names), optional(seq("->", $._names)), ")"),

@@ -21,7 +21,7 @@ const GROUPS: [(&str, &[&str]); 6] = [
 const ADVANCED: [&str; 2] = ["max_transitions", "max_facts"];
 
 /// The options that `check -h` and `explore -h` list. `--help` lists all.
-const ESSENTIAL: [&str; 13] = [
+const ESSENTIAL: [&str; 14] = [
     "files",
     "constants",
     "output_file",
@@ -32,6 +32,7 @@ const ESSENTIAL: [&str; 13] = [
     "crashes",
     "restarts",
     "duplications",
+    "disconnects",
     "timeout",
     "quiet",
     "help",

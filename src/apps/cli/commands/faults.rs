@@ -30,6 +30,7 @@ use watershed::settings::FaultOptions;
 #[command(mut_arg("crashes", |option| describe(option, "crashes [default: 1; 0 in rounds]")))]
 #[command(mut_arg("restarts", |option| describe(option, "restarts [default: 1]")))]
 #[command(mut_arg("duplications", |option| describe(option, "duplications [default: 1]")))]
+#[command(mut_arg("disconnects", |option| describe(option, "disconnects [default: 1]")))]
 pub struct FaultsArguments {
     #[command(flatten)]
     program: ProgramOptions,
@@ -68,6 +69,7 @@ pub(super) fn run(arguments: &FaultsArguments, invocation: &mut Invocation) -> R
         omissions: given.omissions.is_some().into(),
         restarts: given.restarts.is_some().into(),
         duplications: given.duplications.is_some().into(),
+        disconnects: given.disconnects.is_some().into(),
         ..given.limits_or(0)
     };
     invocation.ask(arguments.rounds.command(), settings)

@@ -89,6 +89,7 @@ fn page_options(arguments: &ServeArguments) -> serde_json::Value {
         "crashes": faults.crashes,
         "restarts": faults.restarts,
         "duplications": faults.duplications,
+        "disconnects": faults.disconnects,
         "faulty": faults.faulty,
     })
 }

@@ -6,7 +6,8 @@ use clap::builder::{PossibleValuesParser, TypedValueParser};
 use std::ffi::OsString;
 use std::path::PathBuf;
 use watershed::settings::{
-    FaultOptions, MAX_FAULTS, ResolveOptions, Settings, SourceInput, faulty_without_faults,
+    FaultKind, FaultOptions, MAX_FAULTS, ResolveOptions, Settings, SourceInput,
+    faulty_without_faults,
 };
 use watershed::{DeliveryOrder, Error, list};
 
@@ -84,21 +85,37 @@ pub(crate) struct FaultArguments {
     /// A duplication doubles some of the messages that one node sends another in one step
     #[arg(long, value_name = "N", value_parser = quantity::count)]
     pub duplications: Option<usize>,
+    /// Maximum number of disconnects, which break a declared `connection` [default: 0]
+    ///
+    /// Each direction loses a suffix of its messages, and both ends get `disconnected`
+    #[arg(long, value_name = "N", value_parser = quantity::count)]
+    pub disconnects: Option<usize>,
     /// Nodes or roles that can fail, such as `a,b` [default: all nodes]
     #[arg(long, value_name = "NODES")]
     pub faulty: Option<String>,
 }
 
 impl FaultArguments {
+    /// Returns the number after the option for a kind of fault.
+    fn count(&self, kind: FaultKind) -> Option<usize> {
+        match kind {
+            FaultKind::Omission => self.omissions,
+            FaultKind::Crash => self.crashes,
+            FaultKind::Restart => self.restarts,
+            FaultKind::Duplication => self.duplications,
+            FaultKind::Disconnect => self.disconnects,
+        }
+    }
+
     /// Returns whether the command line has any of these options.
     pub(crate) fn are_given(&self) -> bool {
-        let counts = [self.omissions, self.crashes, self.restarts, self.duplications];
+        let counts = FaultKind::ALL.map(|kind| self.count(kind));
         counts.iter().any(Option::is_some) || self.faulty.is_some()
     }
 
     /// Returns whether an option says that some fault cannot happen.
     pub(crate) fn exclude_any(&self) -> bool {
-        let counts = [self.omissions, self.crashes, self.restarts, self.duplications];
+        let counts = FaultKind::ALL.map(|kind| self.count(kind));
         counts.contains(&Some(0)) || self.faulty.is_some()
     }
 
@@ -123,6 +140,8 @@ impl FaultArguments {
             crashes: limit(self.crashes),
             restarts: limit(self.restarts),
             duplications: limit(self.duplications),
+            disconnects: limit(self.disconnects),
+            defaults: FaultKind::ALL.into_iter().filter(|&it| self.count(it).is_none()).collect(),
             nodes: self.faulty.as_deref().map(list::items),
         }
     }

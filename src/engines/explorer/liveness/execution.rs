@@ -262,8 +262,12 @@ impl<'t, 'p> PlanExecution<'t, 'p> {
 
     /// Sends the messages of a step, and updates the timers.
     fn put_in_flight(&mut self, step: StepId, variant: FaultVariant) {
-        let steps = &self.tables.steps;
+        let steps = &mut self.tables.steps;
         let node = steps.node(step);
+        let notices = if variant.crashes() { steps.system.crash_notices(node) } else { Vec::new() };
+        let notices = notices.into_iter().map(|it| steps.intern_message(node, it.to, it.fact));
+        let notices = Vec::from_iter(notices);
+        let steps = &self.tables.steps;
         self.network.cancel_timers(node, |timer| steps.cancels(&steps[step], timer.message));
 
         let describe = |id: MessageId| {
@@ -272,11 +276,10 @@ impl<'t, 'p> PlanExecution<'t, 'p> {
             let originals = u32::from(!steps.contains(variant.lost, id));
             Outgoing {
                 copies: originals + u32::from(steps.contains(variant.duplicated, id)),
-                key: steps.program.send_key(fact),
-                ..Outgoing::new(to, Some(fact.relation), id)
+                ..Outgoing::of_fact(steps.program, to, fact, id)
             }
         };
-        let outgoing = Vec::from_iter(steps.sent_and_timers(step).map(describe));
+        let outgoing = Vec::from_iter(steps.sent_and_timers(step).chain(notices).map(describe));
         self.network.send(node, self.schedule.len() as u32, &outgoing);
         if variant.crashes() {
             self.network.crash(node);

@@ -28,7 +28,7 @@ pub(super) struct FaultVariant {
     pub adversary: u32,
     /// The counters (limits on restarts and inputs) that are not used up after the step.
     pub counters: CounterSet,
-    /// The sent messages that are not lost.
+    /// The sent messages that are not lost, and the notices of a crash.
     pub mail: Mail,
     /// `duplicated`, grouped by addressee.
     pub duplicate_mail: Mail,
@@ -122,6 +122,12 @@ impl FairTables<'_> {
             }
         }
 
+        if injections.crashes {
+            for AddressedFact { to, fact } in self.steps.system.crash_notices(node) {
+                arriving.push(self.steps.intern_message(node, to, fact));
+            }
+        }
+
         FaultVariant {
             adversary: next_adversary_state,
             counters: self.counters_left(next_adversary_state),
@@ -167,7 +173,8 @@ impl FairTables<'_> {
             .filter(|sent| sent.to != node && !adversary.has_crashed(adversary_state, sent.to))
             .collect();
         exposed.sort_by_key(|message| message.to);
-        let faulty = adversary
+        let faulty = steps
+            .system
             .with_faults(adversary_state, node, &faultless, &exposed)
             .map_err(error_to_stop)?;
 

@@ -41,7 +41,7 @@ impl MessageSource {
 /// One of the ordered channels to a node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub(super) struct IncomingChannel {
-    /// Identifies the `fifo` declaration.
+    /// See [`Program::channel`].
     pub connection: u32,
     pub sender: NodeId,
 }
@@ -147,8 +147,8 @@ impl Steps<'_> {
     pub(crate) fn intern_message(&mut self, sender: NodeId, to: NodeId, fact: FactId) -> MessageId {
         let program = self.program;
         let relation = self.fact(fact).relation;
-        let channel =
-            program.connection(relation).map(|connection| IncomingChannel { connection, sender });
+        let channel = program.channel(self.fact(fact));
+        let channel = channel.map(|connection| IncomingChannel { connection, sender });
         if let Some(&id) = self.table.message_ids.get(&(to, fact, channel)) {
             return id;
         }

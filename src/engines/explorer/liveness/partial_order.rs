@@ -85,6 +85,10 @@ pub fn supports(feature: Feature) -> bool {
         Causal => true,
         // These depend on the order of steps at different nodes.
         Drift | History | Durations => false,
+        // A disconnect is an input with a counter.
+        Connections | Disconnects => true,
+        // The steps do not show that a crash sends notices.
+        CrashNotices => false,
     }
 }
 
@@ -98,5 +102,6 @@ pub fn eager_steps_support(feature: Feature) -> bool {
         Serial | Fifo | SortedSends | Omissions | Crashes | Restarts | Duplications | Timers
         | Timely | Inputs | Must | Outcome | Choice | LocalNever | GlobalNever | Reachable
         | Finally | Lattices | SeenCrashes | Drift | History | Durations => supports(feature),
+        Connections | Disconnects | CrashNotices => supports(feature),
     }
 }

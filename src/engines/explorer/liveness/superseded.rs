@@ -54,6 +54,9 @@ pub(crate) fn supports(feature: Feature) -> bool {
         | SeenCrashes => true,
         // The liveness search does not support these.
         Drift | Durations => false,
+        Connections | Disconnects => true,
+        // The steps do not show that a crash sends notices.
+        CrashNotices => false,
     }
 }
 

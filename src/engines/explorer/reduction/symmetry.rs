@@ -73,6 +73,8 @@ pub fn supports(feature: Feature) -> bool {
         // This orders the values of a column, which condition 3 covers.
         SortedSends => true,
         Outcome | Choice | LocalNever | GlobalNever | Finally | Reachable | Lattices => true,
+        // The peers follow from the roles and the rules, and the numbers of connections are no names.
+        Connections | Disconnects | CrashNotices => true,
     }
 }
 

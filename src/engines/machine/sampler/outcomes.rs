@@ -89,7 +89,7 @@ impl OutcomeKey {
         }
 
         let inputs = self.inputs.iter().map(|input| locate(input.to, input.fact)).collect();
-        let has_faults = witness.log.iter().any(Event::is_fault);
+        let has_faults = witness.log.iter().any(|event| run.is_fault(event));
         SampledOutcome { model, crashed, inputs, has_faults, witness }
     }
 }
@@ -121,7 +121,7 @@ impl SampledOutcomes {
         let key = OutcomeKey::new(run, fair_loop)?;
         if let Some(&index) = self.indices.get(&key) {
             let known = &mut self.outcomes[index];
-            let has_faults = run.log.iter().any(Event::is_fault);
+            let has_faults = run.log.iter().any(|event| run.is_fault(event));
             let is_simpler = if has_faults == known.has_faults {
                 run.log.len() < known.witness.log.len()
             } else {
@@ -171,7 +171,7 @@ fn optional_inputs(run: &mut Machine<'_>) -> Vec<AddressedFact> {
     let mut inputs = Vec::new();
     for step in logged_steps(&run.log) {
         if let Event::Input { offer } = step.events[0]
-            && !run.is_obligation(offer)
+            && run.system.program.is_offered_by_may(run.fact(offer).relation)
         {
             let input = run.system.program.input_of(run.fact(offer));
             inputs

@@ -3,7 +3,8 @@
 
 use super::inputs::InputRelation;
 use super::{GeneratedInstance, InputFact, InstanceGenerator, MAX_NODES};
-use dedalus::program::{Fact, RelationId, Value};
+use dedalus::program::role_size::{RoleSize, Scale};
+use dedalus::program::{Fact, Value};
 use rand::rngs::ChaCha8Rng;
 use rand::seq::{IndexedRandom as _, SliceRandom as _};
 use rand::{RngExt as _, SeedableRng as _};
@@ -50,7 +51,7 @@ impl InstanceGenerator {
             && (seed < SCRATCH_PERIOD || random.random_bool(0.25))
         {
             let growth = if seed.is_multiple_of(2) { 2 } else { 1 };
-            self.grow_roles(&size.roles, growth, &mut nodes, &mut inputs);
+            self.grow_roles(size, growth, &mut nodes, &mut inputs);
             return self.repair(&nodes, inputs, random);
         }
         if nodes.len() < MAX_NODES && random.random_bool(0.25) {
@@ -69,15 +70,19 @@ impl InstanceGenerator {
     /// may exceed [`MAX_NODES`], because the next size is where a quorum usually fails.
     fn grow_roles(
         &self,
-        roles: &[RelationId],
+        size: &RoleSize,
         growth: usize,
         nodes: &mut BTreeSet<Value>,
         inputs: &mut BTreeSet<InputFact>,
     ) {
         let mut twins = self.new_nodes.iter().copied();
-        for role in self.roles.iter().filter(|role| roles.contains(&role.relation)) {
+        for role in &self.roles {
+            let index = size.roles.iter().position(|&it| it == role.relation);
+            let Some(Scale::Linear { factor, .. }) = index.map(|it| size.scales[it]) else {
+                continue;
+            };
             let Some(&last) = role.members.last() else { continue };
-            for twin in twins.by_ref().take(growth) {
+            for twin in twins.by_ref().take(growth.saturating_mul(factor as usize)) {
                 nodes.insert(twin);
                 add_twin_inputs(inputs, last, twin);
             }

@@ -99,6 +99,7 @@ fn supports(feature: Feature) -> bool {
         Omissions | Crashes | SeenCrashes | Restarts | Duplications => false,
         // With infinitely many states, it can remove all fair runs.
         Timely => false,
+        Connections | Disconnects | CrashNotices => false,
     }
 }
 

@@ -96,6 +96,9 @@ fn supports(feature: Feature) -> bool {
         Outcome | Choice | LocalNever | GlobalNever | Finally | Reachable => true,
         // No step of a crashed node is sure.
         Crashes | SeenCrashes => false,
+        // Disconnects end as limited inputs do, but runs are not compared by them.
+        Connections | Disconnects => true,
+        CrashNotices => false,
     }
 }
 

@@ -139,7 +139,7 @@ impl SymbolicSystem {
     }
 
     fn fifo_violations(&self, program: &Program) -> Vec<ClauseBody> {
-        let connection = |message: PredicateId| program.connection(RelationId(message.0));
+        let connection = |message: PredicateId| program.only_channel(RelationId(message.0));
         let messages = self.single_row_deliveries();
         let mut violations = Vec::new();
         for &older in &messages {

@@ -47,7 +47,7 @@ use super::network::{EMPTY_BUFFER, MAX_DELIVERIES};
 use crate::eval::observers::ObserverEvaluator;
 use crate::eval::store::FactId;
 use adversary::{Adversary, INITIAL_ADVERSARY_STATE};
-use dedalus::program::{DeliveryOrder, Fact, NodeId, Program};
+use dedalus::program::{Fact, NodeId, Program};
 use history::{EMPTY_HISTORY, HistoryTable};
 use numbering::PairNumbering;
 use precedence::{INITIAL_PRECEDENCE, Precedence, PrecedenceTable};
@@ -136,19 +136,16 @@ impl<'p> AsynchronousSystem<'p> {
             let fact = steps.intern_fact(&message.fact);
             // Only an unordered message has no sender, and its lane (the number of its channel)
             // does not depend on one.
-            let lane = lanes.lane(sender.unwrap_or_default(), message.fact.relation, fact);
+            let lane = lanes.lane(program, sender.unwrap_or_default(), &message.fact, fact);
             pumped_on_lanes.push((lane, message.node, fact));
         }
 
         let is_serial = &program.delivery.serial;
-        let traffic = match program.order {
-            DeliveryOrder::Any => {
-                Traffic::Unordered(UnorderedBuffers::new(counting.cap, is_serial, budget))
-            }
-            DeliveryOrder::Fifo | DeliveryOrder::Causal => {
-                let pumped = pumped_on_lanes.iter().copied().collect();
-                Traffic::Fifo(FifoBuffers::new(counting.cap, pumped, is_serial, budget), lanes)
-            }
+        let traffic = if program.has_ordered_channels() {
+            let pumped = pumped_on_lanes.iter().copied().collect();
+            Traffic::Fifo(FifoBuffers::new(counting.cap, pumped, is_serial, budget), lanes)
+        } else {
+            Traffic::Unordered(UnorderedBuffers::new(counting.cap, is_serial, budget))
         };
         let pumped = pumped_on_lanes
             .into_iter()

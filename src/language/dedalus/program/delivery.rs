@@ -1,7 +1,7 @@
 //! Restrictions on deliveries and steps (semantics §2). They are part of the instance, like the
 //! nodes.
 
-use super::{DeliveryOrder, Fact, NodeId, Program, RelationId, Value};
+use super::{ConnectionPart, DeliveryOrder, Fact, NodeId, Program, RelationId, Value};
 use crate::source::Span;
 use itertools::Itertools;
 use serde::{Deserialize, Serialize};
@@ -43,7 +43,8 @@ impl Delivery {
 /// in increasing order of a column.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct SortedSends {
-    /// Each relation, with the index of the column among the values of its facts.
+    /// Each relation, with the index of the column among the values of its facts. The
+    /// [wires](ConnectionPart::Wire) of these relations are listed too.
     pub columns: Vec<(RelationId, usize)>,
     /// The name of the column.
     pub name: String,
@@ -53,18 +54,21 @@ pub struct SortedSends {
 
 impl SortedSends {
     /// Returns the relations that the declaration names.
-    pub fn relations(&self) -> Vec<RelationId> {
-        self.columns.iter().map(|&(relation, _)| relation).collect()
+    pub fn relations(&self, program: &Program) -> Vec<RelationId> {
+        let relations = self.columns.iter().map(|&(relation, _)| relation);
+        relations.filter(|&relation| program.connection_part(relation).is_none()).collect()
     }
 }
 
 /// The place of a message among those that its step sends to the same node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct SendKey {
-    /// An index into [`Delivery::sorted_sends`]. Messages of different declarations have no order.
-    pub declaration: usize,
-    /// The value in the declared column.
-    pub value: Value,
+    /// On a [connection](super::connections): its [lane](Program::lane), and the stage of the
+    /// message. All messages of one stage precede those of the next.
+    pub stage: Option<(u32, u8)>,
+    /// An index into [`Delivery::sorted_sends`], and the value in the declared column. Messages of
+    /// different declarations have no order.
+    pub rank: Option<(usize, Value)>,
 }
 
 impl SendKey {
@@ -72,11 +76,30 @@ impl SendKey {
     /// if one step sends both to the same node. A message without a key has no such order.
     pub fn is_before(first: Option<SendKey>, second: Option<SendKey>) -> bool {
         let (Some(first), Some(second)) = (first, second) else { return false };
-        first.declaration == second.declaration && first.value < second.value
+        if first.stage == second.stage {
+            is_lesser_in_group(first.rank, second.rank)
+        } else {
+            is_lesser_in_group(first.stage, second.stage)
+        }
     }
 }
 
+/// Returns whether two pairs exist and agree in their first parts, and the second parts increase.
+fn is_lesser_in_group<G: Eq, T: Ord>(first: Option<(G, T)>, second: Option<(G, T)>) -> bool {
+    first.zip(second).is_some_and(|(first, second)| first.0 == second.0 && first.1 < second.1)
+}
+
 impl Program {
+    /// Returns whether some messages arrive in the order in which they were sent.
+    pub fn has_ordered_channels(&self) -> bool {
+        self.order != DeliveryOrder::Any || self.connections().is_some()
+    }
+
+    /// Returns whether a step can write markers or receipts on a connection, beside its messages.
+    pub(super) fn has_stages(&self) -> bool {
+        self.connections().is_some_and(|it| it.are_exclusive || !it.awaiting_timers.is_empty())
+    }
+
     /// Returns whether a node receives at most one message in each step, and nothing at all in its
     /// *recovery step*, the first one after a restart.
     pub fn is_serial(&self, node: NodeId) -> bool {
@@ -88,10 +111,49 @@ impl Program {
         self.node_ids().filter(|&node| self.is_serial(node))
     }
 
-    /// Returns the number of the connection on which messages of a relation travel. Messages on one
-    /// connection from one node to another arrive in the order in which they were sent. Returns
-    /// `None` if the messages have no order.
+    /// Returns the number of the channel on which a message travels. Messages on one channel from
+    /// one node to another arrive in the order in which they were sent. Returns `None` if the
+    /// message has no order.
+    pub fn channel(&self, message: &Fact) -> Option<u32> {
+        Some(self.connection(message.relation)? + self.lane(message))
+    }
+
+    /// Returns what the values of a message add to the number of its channel. This is the number of
+    /// its connection if the relation [has lanes](Self::has_lanes), and otherwise 0.
+    #[inline]
+    pub fn lane(&self, message: &Fact) -> u32 {
+        match message.values.get(1) {
+            Some(&Value::Int(number)) if self.has_lanes(message.relation) => number as u32,
+            _ => 0,
+        }
+    }
+
+    /// Returns whether the messages of a relation travel on connections that can overlap, each of
+    /// which is a channel of its own.
+    #[inline]
+    pub fn has_lanes(&self, relation: RelationId) -> bool {
+        self.connections().is_some_and(|it| !it.are_exclusive)
+            && self.connection_part(relation).is_some_and(|part| part.stage().is_some())
+    }
+
+    /// Returns the first channel of `connection` declarations, which follows those of `fifo` and
+    /// `causal`.
+    pub fn first_lane(&self) -> u32 {
+        self.delivery.connections.len().max(1) as u32
+    }
+
+    /// Returns the [channel](Self::channel) of a relation, if all its messages have the same.
+    pub fn only_channel(&self, relation: RelationId) -> Option<u32> {
+        self.connection(relation).filter(|_| !self.has_lanes(relation))
+    }
+
+    /// Returns the first [channel](Self::channel) on which messages of a relation can travel, or
+    /// `None` if they have no order. Unless the relation [has lanes](Self::has_lanes), there is no
+    /// other.
     pub fn connection(&self, relation: RelationId) -> Option<u32> {
+        if let Some(part) = self.connection_part(relation) {
+            return part.stage().map(|_| self.first_lane());
+        }
         if self.order == DeliveryOrder::Any || !self.is_message(relation) {
             return None;
         }
@@ -122,6 +184,7 @@ impl Program {
         self.order == DeliveryOrder::Causal
             && (listed.is_empty() || listed.contains(&relation))
             && self.is_message(relation)
+            && self.connection_part(relation).is_none()
     }
 
     /// Returns whether all messages on a [connection](Self::connection) are causal, so that its
@@ -129,20 +192,26 @@ impl Program {
     pub fn is_causal_connection(&self, connection: u32) -> bool {
         match self.delivery.connections.get(connection as usize) {
             Some(relations) => relations.iter().all(|&relation| self.is_causal(relation)),
+            None if connection > 0 => false,
             None => self.order == DeliveryOrder::Causal && self.delivery.causal.is_empty(),
         }
     }
 
     /// Returns the key by which a step sorts this message, or `None` if it is not sorted.
     pub fn send_key(&self, message: &Fact) -> Option<SendKey> {
-        for (declaration, sorted) in self.delivery.sorted_sends.iter().enumerate() {
-            for &(relation, column) in &sorted.columns {
-                if relation == message.relation {
-                    return Some(SendKey { declaration, value: message.values[column] });
-                }
-            }
-        }
-        None
+        let sorting = self.sorting_column(message.relation);
+        let rank = sorting.map(|(declaration, column)| (declaration, message.values[column]));
+        let stage = self.connection_part(message.relation).and_then(ConnectionPart::stage);
+        let stage = stage.map(|stage| (self.lane(message), stage));
+        (stage.is_some() || rank.is_some()).then_some(SendKey { stage, rank })
+    }
+
+    /// Returns the index of the `fifo … by` that sorts a relation, and that of the column.
+    fn sorting_column(&self, relation: RelationId) -> Option<(usize, usize)> {
+        self.delivery.sorted_sends.iter().enumerate().find_map(|(declaration, sorted)| {
+            let &(_, column) = sorted.columns.iter().find(|&&(sorted, _)| sorted == relation)?;
+            Some((declaration, column))
+        })
     }
 
     /// Returns whether `fifo … by` queues `first` ahead of `second` if one step sends both to the
@@ -154,11 +223,12 @@ impl Program {
     /// Returns whether some connection has sorted messages beside others, as it does with
     /// `fifo; fifo append by index;`. The messages of a step then form no single queue.
     pub fn has_partly_sorted_connection(&self) -> bool {
-        self.delivery.sorted_sends.iter().any(|sorted| {
-            let listed = sorted.relations();
-            let connection = self.connection(listed[0]);
-            self.async_heads().any(|relation| {
-                self.connection(relation) == connection && !listed.contains(&relation)
+        let queue = |id| (self.connection(id), self.connection_part(id));
+        let declaration = |id| self.sorting_column(id).map(|(declaration, _)| declaration);
+        let mut sorted = self.delivery.sorted_sends.iter().flat_map(|sorted| &sorted.columns);
+        sorted.any(|&(sorted, _)| {
+            self.async_heads().any(|other| {
+                queue(other) == queue(sorted) && declaration(other) != declaration(sorted)
             })
         })
     }
@@ -188,6 +258,6 @@ impl Program {
 
     /// Returns whether deliveries or steps are restricted.
     pub fn is_restricted(&self) -> bool {
-        self.order != DeliveryOrder::Any || self.delivery != Delivery::default()
+        self.has_ordered_channels() || self.delivery != Delivery::default()
     }
 }

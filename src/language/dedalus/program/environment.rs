@@ -10,10 +10,11 @@
 //!
 //! The simulator and the searches interpret the facts of these helpers instead of sending them.
 
+use super::connections::Connections;
 use super::{
     Fact, NodeId, Program, PropertyKind, RelationId, RelationKind, Rule, RuleKind, Value, When,
 };
-use super::{Feature, RuleId};
+use super::{FaultKind, Feature, RuleId};
 use crate::source::Span;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -48,6 +49,8 @@ pub struct Environment {
     pub restarted: Option<RelationId>,
     /// The built-in `crashed(#N)`, if the program reads it.
     pub crashed: Option<RelationId>,
+    /// The connections, if the program declares any.
+    pub connections: Option<Connections>,
     /// The keywords that the program uses, with their positions, for commands that
     /// [reject](super::unsupported) them.
     pub words: Vec<(EnvironmentKeyword, Span)>,
@@ -56,6 +59,10 @@ pub struct Environment {
 /// A keyword or built-in relation that not all commands support.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum EnvironmentKeyword {
+    /// `connection a, b;`
+    Connection,
+    /// `timer t() awaits m();`
+    Awaits,
     /// `timer r;`
     Timer,
     /// `may r(X) :- …;`
@@ -75,6 +82,8 @@ pub enum EnvironmentKeyword {
 impl EnvironmentKeyword {
     /// All words.
     pub const ALL: &[EnvironmentKeyword] = &[
+        EnvironmentKeyword::Connection,
+        EnvironmentKeyword::Awaits,
         EnvironmentKeyword::Timer,
         EnvironmentKeyword::May,
         EnvironmentKeyword::Must,
@@ -87,6 +96,8 @@ impl EnvironmentKeyword {
     /// The word as a program writes it.
     pub fn name(self) -> &'static str {
         match self {
+            EnvironmentKeyword::Connection => "connection",
+            EnvironmentKeyword::Awaits => "awaits",
             EnvironmentKeyword::Timer => "timer",
             EnvironmentKeyword::May => "may",
             EnvironmentKeyword::Must => "must",
@@ -119,8 +130,10 @@ pub struct InputRule {
     /// The relation in the head of the rule.
     pub relation: RelationId,
     /// How often the rule can be applied in a run, at all nodes together. `None` if there is no
-    /// limit.
+    /// limit. Whoever counts must ask [`Program::input_limit`].
     pub limit: Option<u32>,
+    /// For a rule that connections add, the fault that it stands for.
+    pub fault: Option<FaultKind>,
     /// Whether this is a `must` rule: a fair run does not ignore an offer that stays open forever.
     pub is_fair: bool,
     /// The position of the rule.
@@ -170,10 +183,26 @@ impl Program {
         timer_values.eq(&helper.values)
     }
 
-    /// Iterates over the `may` rules, which describe the environment. A `must` rule is part of the
-    /// protocol.
+    /// Iterates over the written `may` rules, which describe the environment. A `must` rule is part
+    /// of the protocol.
     pub fn may_rules(&self) -> impl Iterator<Item = &InputRule> {
-        self.environment.inputs.iter().filter(|rule| !rule.is_fair)
+        self.environment.inputs.iter().filter(|rule| !rule.is_fair && rule.fault.is_none())
+    }
+
+    /// Returns whether a relation is the helper of one of [`Self::may_rules`].
+    pub fn is_offered_by_may(&self, offer: RelationId) -> bool {
+        self.may_rules().any(|rule| rule.offer == offer)
+    }
+
+    /// Returns how often the `may` or `must` rule with this index can be applied, or `None` if
+    /// there is no limit. For disconnects, the limits on faults say that.
+    pub fn input_limit(&self, rule: usize) -> Option<u32> {
+        let rule = &self.environment.inputs[rule];
+        match rule.fault {
+            None => rule.limit,
+            Some(FaultKind::Disconnect) => Some(self.faults.disconnects),
+            Some(_) => Some(0),
+        }
     }
 
     /// Returns whether a relation is the helper of a `must` rule, whose offers are called

@@ -17,8 +17,8 @@ pub enum Fault {
     Crash(AffectedMessages),
 }
 
-/// The kinds of [`Fault`].
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+/// The kinds of fault.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum FaultKind {
     /// Messages are lost.
     Omission,
@@ -28,12 +28,40 @@ pub enum FaultKind {
     Restart,
     /// Messages are duplicated.
     Duplication,
+    /// A connection breaks. This is no [`Fault`] of a step, but the
+    /// [input](Program::is_disconnect) of one.
+    Disconnect,
 }
 
 impl FaultKind {
     /// All kinds.
-    pub const ALL: [FaultKind; 4] =
-        [FaultKind::Omission, FaultKind::Crash, FaultKind::Restart, FaultKind::Duplication];
+    pub const ALL: [FaultKind; 5] = [
+        FaultKind::Omission,
+        FaultKind::Crash,
+        FaultKind::Restart,
+        FaultKind::Duplication,
+        FaultKind::Disconnect,
+    ];
+
+    /// Returns whether a program with connections, or one without, can have such a fault.
+    pub fn applies(self, has_connections: bool) -> bool {
+        match self {
+            FaultKind::Omission | FaultKind::Duplication => !has_connections,
+            FaultKind::Crash | FaultKind::Restart => true,
+            FaultKind::Disconnect => has_connections,
+        }
+    }
+
+    /// Returns the option that limits such faults.
+    pub fn option(self) -> &'static str {
+        match self {
+            FaultKind::Omission => "--omissions",
+            FaultKind::Crash => "--crashes",
+            FaultKind::Restart => "--restarts",
+            FaultKind::Duplication => "--duplications",
+            FaultKind::Disconnect => "--disconnects",
+        }
+    }
 
     /// Returns its name in schedules and answers.
     pub fn name(self) -> &'static str {
@@ -42,6 +70,7 @@ impl FaultKind {
             FaultKind::Crash => "crash",
             FaultKind::Restart => "restart",
             FaultKind::Duplication => "duplication",
+            FaultKind::Disconnect => "disconnect",
         }
     }
 }
@@ -129,7 +158,10 @@ pub struct FaultLimits {
     pub restarts: u32,
     /// Each duplication duplicates some of the messages that one node sends another in one step.
     pub duplications: u32,
-    /// The nodes whose steps can have faults. `None` if all nodes can fail.
+    /// Connections that break while both ends keep running.
+    pub disconnects: u32,
+    /// The nodes whose steps can have faults. `None` if all nodes can fail. A disconnect belongs to
+    /// no node, so any connection can have one.
     pub nodes: Option<Vec<NodeId>>,
 }
 
@@ -147,6 +179,7 @@ impl FaultLimits {
             crashes: limit(FaultKind::Crash),
             restarts: limit(FaultKind::Restart),
             duplications: limit(FaultKind::Duplication),
+            disconnects: limit(FaultKind::Disconnect),
             nodes: self.nodes.clone(),
         }
     }
@@ -155,7 +188,7 @@ impl FaultLimits {
     pub fn allow_any(&self) -> bool {
         let max_faults = self.omissions + self.crashes + self.restarts + self.duplications;
         let some_node_can_fail = self.nodes.as_ref().is_none_or(|nodes| !nodes.is_empty());
-        max_faults > 0 && some_node_can_fail
+        (max_faults > 0 && some_node_can_fail) || self.disconnects > 0
     }
 
     /// Returns whether a message from one node to another can be lost.
@@ -170,6 +203,7 @@ impl FaultLimits {
             FaultKind::Crash => self.crashes,
             FaultKind::Restart => self.restarts,
             FaultKind::Duplication => self.duplications,
+            FaultKind::Disconnect => self.disconnects,
         }
     }
 

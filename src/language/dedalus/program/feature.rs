@@ -14,7 +14,7 @@ pub enum Feature {
     Serial,
     /// Some messages arrive in the order in which they were sent.
     Fifo,
-    /// Some messages of one step are queued in the order of a column (`fifo … by`). This implies
+    /// Some messages of one step are queued before others, as with `fifo … by`. This implies
     /// [`Feature::Fifo`].
     SortedSends,
     /// Some messages arrive in causal order. This implies [`Feature::Fifo`].
@@ -31,6 +31,15 @@ pub enum Feature {
     Restarts,
     /// Messages can be duplicated.
     Duplications,
+    /// There are [connections](super::connections). This implies [`Feature::Serial`],
+    /// [`Feature::Fifo`] and [`Feature::Must`]. Unless they are exclusive, the channel of a message
+    /// depends on its values.
+    Connections,
+    /// Connections can break. No fair run needs such a step, and confluence compares runs with and
+    /// without one.
+    Disconnects,
+    /// Nodes with connections can crash, which sends messages that no step has derived.
+    CrashNotices,
     /// There are output relations, whose ultimate facts are compared between runs.
     Outcome,
     /// A race may decide some relations (`choice`).
@@ -85,6 +94,9 @@ impl Feature {
         Crashes,
         Restarts,
         Duplications,
+        Connections,
+        Disconnects,
+        CrashNotices,
         Outcome,
         Choice,
         LocalNever,
@@ -109,8 +121,8 @@ impl Program {
 
         match feature {
             Feature::Serial => self.delivery.serial.contains(&true),
-            Feature::Fifo => self.order != DeliveryOrder::Any,
-            Feature::SortedSends => !self.delivery.sorted_sends.is_empty(),
+            Feature::Fifo => self.has_ordered_channels(),
+            Feature::SortedSends => !self.delivery.sorted_sends.is_empty() || self.has_stages(),
             Feature::Causal => self.order == DeliveryOrder::Causal,
             Feature::Durations => !self.delivery.durations.is_empty(),
             Feature::Drift => self.delivery.drift.is_some(),
@@ -118,6 +130,9 @@ impl Program {
             Feature::Crashes => can_fail(self.faults.crashes),
             Feature::Restarts => can_fail(self.faults.restarts),
             Feature::Duplications => can_fail(self.faults.duplications),
+            Feature::Connections => self.connections().is_some(),
+            Feature::Disconnects => self.faults.disconnects > 0,
+            Feature::CrashNotices => self.connections().is_some() && can_fail(self.faults.crashes),
             Feature::Outcome => !self.outputs.is_empty(),
             Feature::Choice => !self.choices.is_empty(),
             Feature::LocalNever => invariants().any(|property| !self.is_global(property)),

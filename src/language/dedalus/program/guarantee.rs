@@ -78,7 +78,8 @@ pub fn causal_messages(guarantees: &Guarantees) -> BTreeSet<&str> {
 impl Program {
     /// Returns the relations whose facts travel on the network.
     pub fn message_relations(&self) -> BTreeSet<RelationId> {
-        self.async_heads().filter(|&id| self.is_message(id)).collect()
+        let messages = self.async_heads().filter(|&id| self.is_message(id));
+        messages.filter(|&id| self.connection_part(id).is_none()).collect()
     }
 
     /// Returns the guarantees that the program declares. A connection is left out if causal order
@@ -112,7 +113,7 @@ impl Program {
 
     /// Iterates over the messages that a `fifo … by` names.
     pub fn sorted_messages(&self) -> impl Iterator<Item = RelationId> {
-        self.delivery.sorted_sends.iter().flat_map(|sorted| sorted.relations())
+        self.delivery.sorted_sends.iter().flat_map(|sorted| sorted.relations(self))
     }
 
     /// Replaces the [guarantees](Self::guarantees) of the program. The new ones must keep its

@@ -3,7 +3,7 @@
 //! Shorthands add *helpers* such as `entry_row` or `may put`, whose names mean nothing to the
 //! author. So messages, traces and JSON either leave them out, or use [`Program::source_name`].
 
-use super::{Program, RelationId, Rule};
+use super::{ConnectionPart, Program, RelationId, Rule};
 use serde::{Deserialize, Serialize};
 
 /// Who has introduced a relation.
@@ -36,6 +36,8 @@ pub enum HelperKind {
     Comprehension(ComprehensionPart),
     /// It has the offers of a rule with `may` or `must`, or the timers that a rule cancels.
     Environment,
+    /// It is a part of connections, or of a timer that awaits an answer.
+    Connection(ConnectionPart),
     /// It checks a `key`, a `seal`, a `lemma`, a `converge` or a stated outcome.
     Check(CheckPart),
 }
@@ -220,9 +222,9 @@ impl Program {
             Some(HelperKind::Comprehension(_)) => format!("a comprehension in `{name}`"),
             Some(HelperKind::Once) => format!("the body of `once {name}`"),
             Some(HelperKind::OnceMemory) => format!("the memory of `once {name}`"),
-            Some(HelperKind::Table(_) | HelperKind::Environment | HelperKind::Check(_)) | None => {
-                format!("`{name}`")
-            }
+            Some(HelperKind::Table(_) | HelperKind::Environment | HelperKind::Check(_))
+            | Some(HelperKind::Connection(_))
+            | None => format!("`{name}`"),
         }
     }
 }

@@ -105,6 +105,9 @@ pub struct Premises {
     pub batching_roles: Vec<RelationId>,
     /// The constants that size roles, if anything else reads them.
     pub sizes: Vec<RoleSize>,
+    /// If those have [views](RoleSize::view): the views of the constants that are computed from
+    /// them.
+    pub computed_sizes: Vec<RelationId>,
     /// The inputs that proofs do not vary, because of `assume fixed` or a fact with a body.
     pub fixed: Vec<RelationId>,
     /// The facts of derived relations and fixed inputs that have a body, such as

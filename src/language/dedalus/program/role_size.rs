@@ -14,9 +14,11 @@ use serde::{Deserialize, Serialize};
 pub struct RoleSize {
     /// The name of the constant. If it is defined from another, this is the last of the chain.
     pub constant: String,
-    /// The roles that have this size.
+    /// The roles whose sizes follow from it.
     pub roles: Vec<RelationId>,
-    /// The places that read it, except in the facts of free inputs. There is at least one.
+    /// For each role, how its size follows.
+    pub scales: Vec<Scale>,
+    /// The places that read it or a constant that is computed from it, except in the facts of free inputs. There is at least one.
     pub uses: Vec<Span>,
     /// The `may` rules whose limit it is, as indices into
     /// [`Environment::inputs`](super::Environment::inputs).
@@ -26,6 +28,39 @@ pub struct RoleSize {
     /// With such a view, an observer rule for each further role, whose body has a match if that
     /// role has another size.
     pub inequalities: Vec<Rule>,
+}
+
+/// How the size of a role follows from a constant.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Scale {
+    /// It is `factor * constant + offset`.
+    Linear {
+        /// At least 1.
+        factor: i64,
+        /// The size if the constant is 0.
+        offset: i64,
+    },
+    /// In another way, which proofs cannot follow. This is the size that the program has.
+    Other(i64),
+}
+
+impl Scale {
+    /// The size is the constant itself.
+    pub const EQUAL: Scale = Scale::Linear { factor: 1, offset: 0 };
+
+    /// Returns the size as an expression, such as `2 * f + 1`.
+    pub fn show(self, constant: &str) -> String {
+        let (factor, offset) = match self {
+            Scale::Linear { factor, offset } => (factor, offset),
+            Scale::Other(size) => return size.to_string(),
+        };
+        let product = if factor == 1 { constant.into() } else { format!("{factor} * {constant}") };
+        match offset {
+            0 => product,
+            ..0 => format!("{product} - {}", offset.unsigned_abs()),
+            1.. => format!("{product} + {offset}"),
+        }
+    }
 }
 
 /// A place at which a rule reads a [`RoleSize`] that varies.
@@ -49,17 +84,43 @@ pub enum FrozenSize {
 }
 
 impl RoleSize {
-    /// Returns the number of members that each of the roles has in the instance of a program, or
-    /// `None` if the roles or the nodes disagree.
+    /// Returns the value of the constant that gives each role as many members as it has in the
+    /// instance of a program, or `None` if there is none, or if the nodes disagree.
     pub fn in_instance(&self, program: &Program) -> Option<i64> {
-        let sizes = self.roles.iter().map(|&role| program.member_count(role));
-        let size = sizes.dedup().exactly_one().ok()??;
-        i64::try_from(size).ok()
+        let value = |(&role, &scale): (&RelationId, &Scale)| {
+            let members = i64::try_from(program.member_count(role)?).ok()?;
+            match scale {
+                Scale::Linear { factor, offset } => {
+                    let product = members.checked_sub(offset)?;
+                    (product % factor == 0).then_some(product / factor)
+                }
+                Scale::Other(size) if size == members => self.declared(program),
+                Scale::Other(_) => None,
+            }
+        };
+        self.roles.iter().zip(&self.scales).map(value).dedup().exactly_one().ok()?
+    }
+
+    /// Returns whether each role has as many members as the constant says, and no multiple.
+    pub fn is_equal(&self) -> bool {
+        self.scales.iter().all(|&scale| scale == Scale::EQUAL)
+    }
+
+    /// Lists the size of each role, such as ``2 * f + 1 `replica` ``.
+    pub fn show_sizes(&self, program: &Program) -> Vec<String> {
+        let show = |(&role, scale): (&RelationId, &Scale)| {
+            format!("{} {}", scale.show(&self.constant), program.quote_relation(role))
+        };
+        self.roles.iter().zip(&self.scales).map(show).collect()
+    }
+
+    fn declared(&self, program: &Program) -> Option<i64> {
+        program.constants.get(&self.constant)?.integer()
     }
 
     /// Returns whether the roles have as many members as the constant says.
     pub fn matches_instance(&self, program: &Program) -> bool {
-        let declared = program.constants.get(&self.constant).and_then(|value| value.integer());
+        let declared = self.declared(program);
         declared.is_some() && declared == self.in_instance(program)
     }
 }
@@ -72,17 +133,19 @@ impl Program {
         frozen.flat_map(|size| &size.uses).min().copied()
     }
 
-    /// Returns the constants that size roles and are read, each with the number of members in the
-    /// instance. Leaves out those whose roles have different sizes.
+    /// Returns the constants that size roles and are read, each with the value that fits the
+    /// instance. Leaves out those for which none does.
     pub fn sizes_in_instance(&self) -> Vec<(String, i64)> {
         let sizes = self.premises.sizes.iter();
         sizes.filter_map(|size| Some((size.constant.clone(), size.in_instance(self)?))).collect()
     }
 
-    /// Returns the constant whose value a relation has, if that is a [view](RoleSize::view).
+    /// Returns the constant whose value a relation has, if that is a [view](RoleSize::view), or is
+    /// computed from one.
     pub fn size_constant(&self, relation: RelationId) -> Option<&str> {
-        let size = self.premises.sizes.iter().find(|size| size.view == Some(relation))?;
-        Some(&size.constant)
+        let is_view = self.premises.sizes.iter().any(|size| size.view == Some(relation))
+            || self.premises.computed_sizes.contains(&relation);
+        is_view.then(|| self.relation(relation).name.as_str())
     }
 
     /// Returns whether a part of the text reads a constant that sizes a role.

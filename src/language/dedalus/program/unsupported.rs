@@ -78,6 +78,10 @@ fn used_constructs(program: &Program) -> Vec<(Construct, Option<Span>)> {
     constructs
 }
 
+/// `connection a, b;`
+pub const CONNECTION: Construct = Construct::Word(EnvironmentKeyword::Connection);
+/// `timer t() awaits m();`
+pub const AWAITS: Construct = Construct::Word(EnvironmentKeyword::Awaits);
 const TIMER: Construct = Construct::Word(EnvironmentKeyword::Timer);
 const MAY: Construct = Construct::Word(EnvironmentKeyword::May);
 const MUST: Construct = Construct::Word(EnvironmentKeyword::Must);
@@ -87,7 +91,8 @@ const RESTARTED: Construct = Construct::Word(EnvironmentKeyword::Restarted);
 const CRASHED: Construct = Construct::Word(EnvironmentKeyword::Crashed);
 
 /// All words that describe the environment of a protocol.
-pub const WORDS: &[Construct] = &[TIMER, MAY, MUST, HISTORY, REACHABLE, RESTARTED, CRASHED];
+pub const WORDS: &[Construct] =
+    &[CONNECTION, AWAITS, TIMER, MAY, MUST, HISTORY, REACHABLE, RESTARTED, CRASHED];
 
 /// What `faults` rejects in synchronous rounds.
 pub const ROUNDS: Unsupported = Unsupported {
@@ -99,7 +104,7 @@ pub const ROUNDS: Unsupported = Unsupported {
             "each round delivers all of the previous round's messages at once",
         ),
         (
-            &[TIMER, MAY, MUST, RESTARTED],
+            &[CONNECTION, AWAITS, TIMER, MAY, MUST, RESTARTED],
             codes::UNSUPPORTED_WORD,
             "synchronous runs differ only in message loss and crashes",
         ),
@@ -112,11 +117,33 @@ pub const ROUNDS: Unsupported = Unsupported {
     instead: "write the specification as `finally` properties, for which `faults` needs no rounds",
 };
 
+/// What `coordinate` rejects.
+pub const COORDINATE: Unsupported = Unsupported {
+    subject: "`coordinate`",
+    constructs: &[(
+        &[CONNECTION, AWAITS],
+        codes::UNSUPPORTED_WORD,
+        "its plans choose the order of messages, which a connection has already decided",
+    )],
+    instead: "try `exclusive connection` or `durable` with `watershed faults`",
+};
+
+/// What `reclaim` rejects.
+pub const RECLAIM: Unsupported = Unsupported {
+    subject: "`reclaim`",
+    constructs: &[(
+        &[CONNECTION, AWAITS],
+        codes::UNSUPPORTED_WORD,
+        "its acknowledgments are made for a network that loses and repeats single messages",
+    )],
+    instead: "replace the declaration by `serial; fifo;`",
+};
+
 /// What `run --semantics stratified` rejects.
 pub const STRATIFIED: Unsupported = Unsupported {
     subject: "`run --semantics stratified`",
     constructs: &[(
-        &[TIMER, MAY, MUST],
+        &[CONNECTION, AWAITS, TIMER, MAY, MUST],
         codes::UNSUPPORTED_WORD,
         "the stratified model has no steps in which a timer could fire or an input could arrive",
     )],

@@ -86,6 +86,8 @@ pub(super) fn read_goals(
             | Declaration::Serial(_)
             | Declaration::Fifo(..)
             | Declaration::Causal(_)
+            | Declaration::Connection(_)
+            | Declaration::AwaitingTimer(_)
             | Declaration::Drift(_)
             | Declaration::Timer(_)
             | Declaration::Timely(_)
@@ -131,14 +133,17 @@ fn compared_replicas(plain: &Plain, properties: &[Property]) -> Vec<NamedRelatio
 }
 
 /// Returns all of the user's relations that nodes derive, except for timers, whose firing is no
-/// result.
+/// result, and the events of connections.
 fn default_outputs(plain: &Plain, relations: &[Relation]) -> Vec<RelationId> {
+    let connections = plain.environment.connections.iter();
+    let events = Vec::from_iter(connections.flat_map(|it| [it.connected, it.disconnected]));
     let is_output = |&id: &RelationId| {
         let relation = &relations[id];
         relation.kind == RelationKind::Idb
             && !relation.observer
             && !relation.builtin
             && !plain.environment.timers.contains(&id)
+            && !events.contains(&Some(id))
             && relation.origin == RelationOrigin::Written
     };
     plain.relations.ids().filter(is_output).collect()

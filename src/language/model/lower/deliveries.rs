@@ -9,8 +9,10 @@ use crate::resolve::{ConstDefinitions, DeclaredRole};
 use crate::{FaultOptions, ResolveOptions};
 use dedalus::diagnostic::typos::nearest;
 use dedalus::diagnostic::{Diagnostic, codes};
+use dedalus::program::connections::WIRE_COLUMNS;
 use dedalus::program::{
-    Constant, Delivery, DeliveryOrder, FaultLimits, NodeId, Program, RelationId, SortedSends, Value,
+    ConnectionPart, Constant, Delivery, DeliveryOrder, FaultLimits, NodeId, Program, RelationId,
+    SortedSends, Value,
 };
 use itertools::{Itertools, iproduct};
 use syntax::ast::{Declaration, Name, Term, TermKind};
@@ -184,7 +186,11 @@ pub(super) fn read_sorted_sends(
             match find_column(program, relation, column) {
                 // A timer is on no connection, and neither is anything under `--network any`.
                 Ok(_) if program.connection(relation).is_none() => {}
-                Ok(index) => columns.push((relation, index)),
+                Ok(index) => {
+                    columns.push((relation, index));
+                    let wire = program.connection_helper(relation, ConnectionPart::Wire);
+                    columns.extend(wire.map(|wire| (wire, WIRE_COLUMNS + index)));
+                }
                 Err(error) => diagnostics.push(*error),
             }
         }
@@ -273,6 +279,7 @@ fn fault_limits(
         crashes: faults.crashes,
         restarts: faults.restarts,
         duplications: faults.duplications,
+        disconnects: faults.disconnects,
         nodes: faulty_names
             .map(|names| faulty_nodes(names, nodes, constants, definitions, diagnostics)),
     }
@@ -318,7 +325,7 @@ fn faulty_nodes(
 }
 
 /// Returns the help for a name that is not a node.
-fn suggest_node(name: &str, nodes: &[Value], constants: &Constants<'_>) -> String {
+pub(super) fn suggest_node(name: &str, nodes: &[Value], constants: &Constants<'_>) -> String {
     let names: Vec<String> = nodes.iter().map(|&node| constants.symbols.show(node)).collect();
     match nearest(name, names.iter().map(String::as_str)) {
         Some(near) => format!("did you mean `{near}`?"),

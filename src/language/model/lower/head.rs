@@ -163,13 +163,19 @@ impl<'a> RuleResolver<'_, '_, 'a> {
             return Destination::At(Expr::Variable(self.bound_variable(name, span)));
         }
 
-        if !name.starts_with('_') {
-            let message = format!(
-                "the body does not bind the location `{name}`: the message goes to every node"
-            );
-            let warning = Diagnostic::at(codes::EVERY_NODE, span, message, "every node");
-            self.diagnostics.push(warning.help(format!("if you intend this, write `#_{name}`")));
-        }
+        self.diagnostics.extend(broadcast_warning(name, span));
         Destination::Everywhere
     }
+}
+
+/// Returns the warning for a message whose location is an unbound variable, unless its name starts
+/// with `_`.
+pub(crate) fn broadcast_warning(name: &str, span: Span) -> Option<Diagnostic> {
+    if name.starts_with('_') {
+        return None;
+    }
+    let message =
+        format!("the body does not bind the location `{name}`: the message goes to every node");
+    let warning = Diagnostic::at(codes::EVERY_NODE, span, message, "every node");
+    Some(warning.help(format!("if you intend this, write `#_{name}`")))
 }

@@ -11,13 +11,15 @@
 //! ```
 //!
 //! We lower the program again, and resolve each use of the constant to a variable
-//! ([`Rule::sizes`]). At the end, an atom of the view binds it.
+//! ([`Rule::sizes`]). At the end, an atom of the view binds it. A computed constant has a
+//! [view](views) of its own.
 //!
 //! **Soundness.** In every step, the view has exactly one fact, with the number of members. So in
 //! an instance with k members, each rule derives what it does with the constant k, provided that
 //! the size is mere data. There is no program for other sizes unless all of the following holds:
 //!
-//! 1. The roles are [plain](Program::is_plain_role), and have the size that the constant says.
+//! 1. The roles are [plain](Program::is_plain_role), and have the size that the constant says. That
+//!    is a linear function of it, so each size has at most one value of the constant.
 //! 2. No use is a location or a step, or in a fact that is dropped if its value is ⊥. These are the
 //!    only ways in which a value decides how a rule or a relation is classified.
 //! 3. With the variables, the program has the same relations, of the same kinds.
@@ -29,6 +31,7 @@
 //! [`Rule::is_size`]. For the same reason, the atom of the view comes only after them.
 
 mod facts;
+mod views;
 
 use super::Context;
 use crate::instance::Instance;
@@ -37,19 +40,13 @@ use crate::resolve::{SizePosition, SizeUse};
 use crate::tree::visit::Visit;
 use crate::tree::{Action, ItemKind};
 use dedalus::diagnostic::any_fatal;
-use dedalus::program::role_size::{FrozenSize, RoleSize, SizeRead};
-use dedalus::program::rule::AggregateFunction;
-use dedalus::program::{
-    Aggregate, Atom, Comparator, Condition, Expr, HeadTerm, Premise, Program, Relation, RelationId,
-    RelationOrigin, Rule, Term, VariableId,
-};
+use dedalus::program::role_size::{FrozenSize, RoleSize, Scale, SizeRead};
+use dedalus::program::{Atom, Expr, Premise, Program, RelationId, Rule, Term, VariableId};
 use dedalus::source::Span;
 use itertools::Itertools;
+use std::collections::BTreeMap;
 use syntax::ast::{self, ExprKind, TermKind};
 use syntax::visit::read::Part;
-
-/// The stratum of the views. Only inputs are below it, and all other derived relations above.
-const VIEW_STRATUM: usize = 1;
 
 /// The uses of sizes that become variables, sorted by position. The program of one instance has
 /// none.
@@ -58,9 +55,9 @@ pub(crate) struct VariedSizes<'a>(&'a [VariedUse]);
 
 struct VariedUse {
     span: Span,
-    /// An index into [`Premises::sizes`](dedalus::program::Premises::sizes).
-    size: usize,
-    /// The relation that [`add_views`] will add for it.
+    /// Tells the variable of its constant from those of others.
+    number: usize,
+    /// The relation that [`views::add`] will add for it.
     view: RelationId,
 }
 
@@ -88,11 +85,11 @@ impl<'a> VariedSizes<'a> {
         reads: &mut Vec<SizeRead>,
     ) -> Option<VariableId> {
         let ExprKind::Term(term) = &expr.kind else { return None };
-        let &VariedUse { span, size, view } = self.find(term, expr.span)?;
+        let &VariedUse { span, number, view } = self.find(term, expr.span)?;
         let variable = match reads.iter().find(|read| read.view == view) {
             Some(earlier) => earlier.variable,
             None => {
-                names.push(format!("_Size{size}"));
+                names.push(format!("_Size{number}"));
                 VariableId::new(names.len() - 1)
             }
         };
@@ -112,9 +109,12 @@ pub(super) fn read(program: &mut Program, plain: &Plain, instance: &Instance) {
 
         let limited = may_limits(plain).filter(|(_, limit)| uses.contains(limit));
         let limits = limited.map(|(index, _)| index).collect();
+        let named = |(name, scale): &(String, Scale)| Some((role_named(program, name)?, *scale));
+        let (roles, scales) = constant.roles.iter().filter_map(named).unzip();
         program.premises.sizes.push(RoleSize {
             constant: constant.name.clone(),
-            roles: constant.roles.iter().filter_map(|name| role_named(program, name)).collect(),
+            roles,
+            scales,
             uses,
             limits,
             view: None,
@@ -161,7 +161,14 @@ pub(crate) fn for_any_size(
         return Err(FrozenSize::Use(used.span));
     }
 
-    let uses = varied_uses(program);
+    let is_linear = |size: &&RoleSize| !size.scales.iter().any(|it| matches!(it, Scale::Other(_)));
+    if let Some(size) = sizes.iter().find(|size| !is_linear(size)) {
+        return Err(FrozenSize::Use(size.uses[0]));
+    }
+
+    // The other lowering has the same relations, so its views will have the same numbers.
+    let views = views::add(&mut program.clone(), &instance.sizes, context.definitions);
+    let uses = varied_uses(program, instance, &views);
     let sizes = VariedSizes(&uses);
     let mut diagnostics = Vec::new();
     let mut general = super::lower(plain, instance, Context { sizes, ..context }, &mut diagnostics);
@@ -172,9 +179,8 @@ pub(crate) fn for_any_size(
         return Err(FrozenSize::Use(at_error.unwrap_or(uses[0].span)));
     }
 
-    add_views(&mut general);
-    let has_view = |used: &VariedUse| general.premises.sizes[used.size].view == Some(used.view);
-    assert!(uses.iter().all(has_view), "internal error: a view has an unexpected index");
+    let added = views::add(&mut general, &instance.sizes, context.definitions);
+    assert_eq!(added, views, "internal error: a view has an unexpected index");
     facts::give_rules(&mut general, instance, sizes);
 
     let mut followed = read_views(&mut general);
@@ -187,17 +193,20 @@ pub(crate) fn for_any_size(
     }
 }
 
-/// Returns the uses of all sizes. Their views follow the other relations, one for each role.
-fn varied_uses(program: &Program) -> Vec<VariedUse> {
-    let mut uses = Vec::new();
-    let mut relation_count = program.relations.len();
-    for (size, RoleSize { uses: spans, roles, .. }) in program.premises.sizes.iter().enumerate() {
-        let view = RelationId::new(relation_count);
-        uses.extend(spans.iter().map(|&span| VariedUse { span, size, view }));
-        relation_count += roles.len();
-    }
-    uses.sort_by_key(|used| used.span);
-    uses
+/// Returns the uses of all sizes, given the view of each name.
+fn varied_uses(
+    program: &Program,
+    instance: &Instance,
+    views: &BTreeMap<String, RelationId>,
+) -> Vec<VariedUse> {
+    let is_read = |span| program.premises.sizes.iter().any(|size| size.uses.contains(&span));
+    let uses = instance.sizes.iter().flat_map(|size| &size.uses).filter(|used| is_read(used.span));
+    let in_order = Vec::from_iter(views.values().sorted().dedup());
+    let varied = uses.map(|used| {
+        let view = views[&used.name];
+        VariedUse { span: used.span, number: in_order.partition_point(|&&it| it < view), view }
+    });
+    varied.sorted_by_key(|used| used.span).collect()
 }
 
 /// Returns whether each relation has the same index, name and kind in two programs.
@@ -206,66 +215,6 @@ fn have_same_relations(first: &Program, second: &Program) -> bool {
         program.relations.iter().map(|it| (&it.name, it.arity, it.kind, it.observer, it.normalised))
     });
     first.eq(second)
-}
-
-/// Adds a view that counts each role whose size the program reads.
-fn add_views(program: &mut Program) {
-    for (relation, stratum) in program.relations.iter().zip(&mut program.strata) {
-        if !relation.is_edb() {
-            *stratum += VIEW_STRATUM + 1;
-        }
-    }
-
-    let mut sizes = std::mem::take(&mut program.premises.sizes);
-    for size in &mut sizes {
-        let span = size.uses[0];
-        let view = add_view(program, size.constant.clone(), size.roles[0], span);
-        // Answers show it under the name that the author has given to the constant.
-        program.relations[view].origin = RelationOrigin::Written;
-        size.view = Some(view);
-
-        for &role in &size.roles[1..] {
-            let name = format!("size of {}", program.relation(role).name);
-            let other = add_view(program, name, role, span);
-
-            size.inequalities.push(inequality(view, other, span));
-        }
-    }
-    program.premises.sizes = sizes;
-}
-
-/// Adds `name(count<M>) :- role(M);`.
-fn add_view(program: &mut Program, name: String, role: RelationId, span: Span) -> RelationId {
-    let view = program.add_relation(Relation::derived(name, 1, span));
-    program.strata[view] = VIEW_STRATUM;
-
-    let member = VariableId(0);
-    let function = AggregateFunction::Count;
-    let count = Aggregate { function, variable: member, keys: Vec::new(), log: None };
-    let mut rule = Rule::without_body(view, vec![HeadTerm::Aggregate(count)], span);
-    rule.variables.push("M".to_string());
-    rule.positive.push(Atom::new(role, vec![Term::Variable(member)], span));
-    program.rules.push(rule);
-    view
-}
-
-/// Returns an observer rule with the body `view(#_, N), other(#_, M), N != M`. Nothing reads its
-/// head.
-fn inequality(view: RelationId, other: RelationId, span: Span) -> Rule {
-    let mut rule = Rule::without_body(other, Vec::new(), span);
-    let [left, right] = [VariableId(0), VariableId(1)];
-    rule.variables = vec!["N".to_string(), "M".to_string()];
-    for (relation, size) in [(view, left), (other, right)] {
-        rule.positive.push(Atom::new(relation, vec![Term::Anonymous, Term::Variable(size)], span));
-    }
-    rule.conditions.push(Condition::Compare {
-        comparator: Comparator::Ne,
-        left: Expr::Variable(left),
-        right: Expr::Variable(right),
-        checked: false,
-        span,
-    });
-    rule
 }
 
 /// Binds the sizes in all rules, facts and assumptions, and returns the positions of their uses.

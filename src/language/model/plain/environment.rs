@@ -8,8 +8,12 @@ use super::Plain;
 use crate::ResolveOptions;
 use crate::tree::Action;
 use dedalus::diagnostic::{Diagnostic, codes};
+use dedalus::program::connections::Connections;
 use dedalus::program::environment::{Cancellation, EnvironmentKeyword, InputRule};
-use dedalus::program::{Constant, Environment, PropertyKind, RelationId, Rule, RuleKind};
+use dedalus::program::{
+    ConnectionPart, Constant, Environment, FaultKind, HelperKind, PropertyKind, RelationId, Rule,
+    RuleKind,
+};
 use itertools::Itertools;
 use syntax::ast::{self, Declaration, TermKind};
 
@@ -19,10 +23,13 @@ const MAX_INPUTS: i64 = u16::MAX as i64;
 /// Reads the environment. [`super::unlocated`] adds the relations without a location later.
 pub(super) fn read(
     plain: &mut Plain,
+    connections: Option<Connections>,
     options: &ResolveOptions,
     diagnostics: &mut Vec<Diagnostic>,
 ) -> Environment {
-    let mut environment = Environment::default();
+    let words =
+        Vec::from_iter(connections.iter().map(|it| (EnvironmentKeyword::Connection, it.span)));
+    let mut environment = Environment { connections, words, ..Environment::default() };
     let mut timely = None;
     for declaration in plain.declarations() {
         match declaration {
@@ -41,6 +48,9 @@ pub(super) fn read(
                     environment.timers.push(timer);
                     environment.words.push((EnvironmentKeyword::Timer, name.span));
                 }
+            }
+            Declaration::AwaitingTimer(awaiting) => {
+                environment.words.push((EnvironmentKeyword::Awaits, awaiting.request.span));
             }
             Declaration::History(names) => {
                 for name in names {
@@ -151,11 +161,17 @@ fn add_helper(
         }
 
         let limit = limit.as_ref().map(|limit| input_limit(limit, diagnostics));
+        let fault = match plain.relations[relation].origin.helper_kind() {
+            Some(HelperKind::Connection(ConnectionPart::Disconnect)) => Some(FaultKind::Disconnect),
+            Some(HelperKind::Connection(ConnectionPart::Crash)) => Some(FaultKind::Crash),
+            _ => None,
+        };
         let span = clause.span;
         environment.inputs.push(InputRule {
             offer: helper,
             relation,
             limit,
+            fault,
             is_fair: *is_fair,
             span,
         });

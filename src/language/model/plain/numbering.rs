@@ -7,6 +7,7 @@ use super::Plain;
 use super::observers::Roles;
 use super::premises::PremiseRules;
 use crate::tree::{ItemKind, PromiseKind, Relations, Tree, atoms_mut};
+use dedalus::program::connections::Connections;
 use dedalus::program::{Environment, RelationId, RelationOrigin};
 use dedalus::source::Span;
 use itertools::Itertools;
@@ -60,6 +61,15 @@ pub(super) fn number(mut tree: Tree, mut premises: PremiseRules, late_inputs: &[
         environment: Environment::default(),
         outlined_comprehensions: tree.outlined_comprehensions,
     }
+}
+
+/// Gives the new numbers to the relations of the connections.
+pub(super) fn renumber_connections(mut connections: Connections, plain: &Plain) -> Connections {
+    let Connections { awaiting_timers, peers, connected, disconnected, .. } = &mut connections;
+    for relation in awaiting_timers.iter_mut().chain([peers]).chain(connected).chain(disconnected) {
+        *relation = plain.numbers[*relation];
+    }
+    connections
 }
 
 /// Returns the relations that the checked program needs, each with its first position.

@@ -9,8 +9,8 @@ use dedalus::diagnostic::{Diagnostic, codes};
 use itertools::Itertools;
 use std::collections::BTreeMap;
 use syntax::ast::{
-    Argument, Atom, Declaration, Expr, ExprKind, HintLiteral, Item, ItemKind, Literal, LiteralKind,
-    Name, Premise, Shorthand, TermKind, Time,
+    Argument, Atom, AwaitingTimer, Declaration, Expr, ExprKind, HintLiteral, Item, ItemKind,
+    Literal, LiteralKind, Name, Premise, Shorthand, TermKind, Time,
 };
 
 /// The columns of a table or a message.
@@ -77,6 +77,11 @@ impl Placer {
             ItemKind::Declaration(Declaration::Seal(sealed, condition)) => {
                 self.atom(sealed, Required::None)?;
                 self.atom(condition, Required::None)
+            }
+            ItemKind::Declaration(Declaration::AwaitingTimer(awaiting)) => {
+                let AwaitingTimer { timer, request, condition } = &mut **awaiting;
+                let mut atoms = [timer, request].into_iter().chain(condition);
+                atoms.try_for_each(|atom| self.atom(atom, Required::None))
             }
             // The resolver rejects the atoms of all other declarations.
             ItemKind::Declaration(_) | ItemKind::Include(_) => Ok(()),

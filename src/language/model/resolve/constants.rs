@@ -1,17 +1,19 @@
 //! Given `const quorum = 2;`, replaces the symbol `quorum` by its value everywhere.
 //!
 //! If several files declare a name, the one with the greatest [`ConstPrecedence`] wins, and
-//! `--const` overrides them all. A value can be the name of another constant.
+//! `--const` overrides them all. A value can be the name of another constant, or be
+//! [computed](super::computed) from some.
 
+use super::computed::{self, Dependence};
 use super::own_node;
-use super::role_sizes::{self, SizeConstant};
+use super::role_sizes::{self, ComputedSize, SizeConstant};
 use super::roles::DeclaredRole;
 use super::switches::{Switch, unknown_override, unread_override};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::source::{SourceMap, Span};
 use dedalus::value::Constant;
 use std::collections::{BTreeMap, BTreeSet};
-use syntax::ast::{Ast, Declaration, ItemKind, Name, TermKind, Time, all_items};
+use syntax::ast::{Ast, Declaration, Expr, ItemKind, Name, TermKind, Time, all_items};
 use syntax::load::ConstPrecedence;
 use syntax::parser;
 use syntax::visit::change::{Part, parts};
@@ -32,6 +34,8 @@ pub struct ConstDefinitions {
     pub roles: Vec<DeclaredRole>,
     /// The constants that size roles.
     pub sizes: Vec<SizeConstant>,
+    /// The constants that are computed from those, each after the ones that it reads.
+    pub(crate) computed_sizes: Vec<ComputedSize>,
 }
 
 impl ConstDefinitions {
@@ -54,13 +58,28 @@ impl ConstDefinitions {
             }
         }
 
-        let mut origins = BTreeMap::new();
+        let definitions = BTreeMap::from_iter(bindings.iter().map(|(&name, it)| (name, it.value)));
+        let order = computed::evaluation_order(&definitions);
         let mut values = BTreeMap::new();
-        for (&name, binding) in &bindings {
-            if let Some(origin) = origin_of(name, &bindings) {
-                origins.insert(name, origin);
-                values.insert(name.to_string(), bindings[origin].value.clone());
+        let mut dependences = BTreeMap::new();
+        for &name in &order {
+            let expr = definitions[name];
+            let value = computed::evaluate(expr, &values).unwrap_or_else(|error| {
+                diagnostics.push(*error);
+                // A size and a divisor can have this value without a further error.
+                1.into()
+            });
+            let is_base = computed::symbols(expr).all(|it| !definitions.contains_key(it));
+            let dependence = if is_base {
+                Dependence::of_base(name)
             } else {
+                Dependence::of(expr, &dependences)
+            };
+            values.insert(name.to_string(), value);
+            dependences.insert(name, dependence);
+        }
+        for (&name, binding) in &bindings {
+            if !values.contains_key(name) {
                 let message = format!("`{name}` has no value, because its definition is cyclic");
                 diagnostics.push(
                     Diagnostic::at(codes::NO_VALUE, binding.span, message, "expected a value")
@@ -71,8 +90,7 @@ impl ConstDefinitions {
 
         let mut switches = Switch::all_in(trees, &values);
         for (name, declared) in replaced {
-            let declared =
-                declared.symbol().and_then(|alias| values.get(alias)).unwrap_or(declared);
+            let Ok(declared) = &computed::evaluate(declared, &values) else { continue };
             diagnostics.extend(unknown_override(trees, &switches, name, declared));
             if values.get(name) != Some(declared) {
                 diagnostics.extend(unread_override(trees, name, bindings[name].span));
@@ -80,19 +98,35 @@ impl ConstDefinitions {
         }
         switches.retain(Switch::is_off_on_purpose);
 
-        let sizes = role_sizes::collect(trees, &origins);
-        let mut fixed: BTreeSet<&str> = origins.keys().copied().collect();
-        fixed.retain(|&name| values[name].is_constant());
-        fixed.retain(|name| sizes.iter().all(|size| size.name != origins[name]));
+        let sizes = role_sizes::collect(trees, &dependences, &values);
+        let computed_sizes = role_sizes::computed(&sizes, &order, &definitions, &values);
+        let mut fixed = BTreeSet::from_iter(order);
+        fixed.retain(|&name| values[name].is_constant() && !sizes.iter().any(|it| it.varies(name)));
+        let mut used = used_constants(trees, &fixed);
+        for size in &computed_sizes {
+            let operands = computed::symbols(definitions[size.name.as_str()]);
+            used.extend(operands.filter(|it| fixed.contains(it)).map(str::to_string));
+        }
 
         ConstDefinitions {
             switched_off: switches.iter().map(|switch| switch.span).collect(),
-            used: used_constants(trees, &fixed),
+            used: used.into_iter().collect(),
             values,
             overrides: overrides.iter().map(|(name, value)| format!("{name}={value}")).collect(),
             roles: Vec::new(),
             sizes,
+            computed_sizes,
         }
+    }
+
+    /// Returns the role that a term names, if any.
+    pub fn role(&self, term: &TermKind) -> Option<&DeclaredRole> {
+        self.roles.iter().find(|role| term.symbol() == Some(&role.name.text))
+    }
+
+    /// Returns the value of the definition of a constant or of the size of a role, if it has one.
+    pub fn evaluate(&self, expr: &Expr) -> Option<TermKind> {
+        computed::evaluate(expr, &self.values).ok()
     }
 
     /// Returns the value of each declared name.
@@ -148,7 +182,7 @@ struct Binding<'a> {
     precedence: ConstPrecedence,
     /// The position of the name.
     span: Span,
-    value: &'a TermKind,
+    value: &'a Expr,
 }
 
 /// Returns the binding with the greatest precedence for each name.
@@ -168,7 +202,7 @@ fn winning_bindings<'a>(
                     }
                     Some(earlier) if earlier.precedence > precedence => {}
                     _ => {
-                        let binding = Binding { precedence, span: name.span, value: &value.kind };
+                        let binding = Binding { precedence, span: name.span, value };
                         bindings.insert(&name.text, binding);
                     }
                 }
@@ -185,22 +219,9 @@ fn declared_twice(name: &Name, first: Span) -> Diagnostic {
         .help("remove one of the two, or give the value in a file that you name after this one")
 }
 
-/// Follows a chain such as `const a = b, b = 2;` to its last name. Returns `None` if it runs into a
-/// cycle.
-fn origin_of<'a>(mut name: &'a str, bindings: &BTreeMap<&'a str, Binding<'_>>) -> Option<&'a str> {
-    // A chain without a cycle visits each binding at most once.
-    for _ in 0..bindings.len() {
-        match bindings[name].value.symbol().and_then(|alias| bindings.get_key_value(alias)) {
-            Some((&next, _)) => name = next,
-            None => return Some(name),
-        }
-    }
-    None
-}
-
 /// Returns [`ConstDefinitions::used`]. The limit of a `may` rule does not count, because proofs
 /// vary it.
-fn used_constants(trees: &[Ast], names: &BTreeSet<&str>) -> Vec<String> {
+fn used_constants(trees: &[Ast], names: &BTreeSet<&str>) -> BTreeSet<String> {
     let mut used = BTreeSet::new();
     let mut record_use = |part: read::Part<'_>| {
         if let read::Part::Term(term, _) = part
@@ -223,7 +244,7 @@ fn used_constants(trees: &[Ast], names: &BTreeSet<&str>) -> Vec<String> {
             _ => read::parts([item], &mut record_use),
         }
     }
-    used.into_iter().collect()
+    used
 }
 
 /// Parses the arguments of `--const`. Each must give a value to one of the `declared` names.
@@ -231,7 +252,7 @@ fn parse_overrides(
     texts: &[&str],
     declared: &[&str],
     diagnostics: &mut Vec<Diagnostic>,
-) -> BTreeMap<String, TermKind> {
+) -> BTreeMap<String, Expr> {
     let mut values = BTreeMap::new();
     for text in texts {
         let Some((name, value)) = parse_override(text) else {
@@ -253,7 +274,7 @@ fn parse_overrides(
 }
 
 /// Parses `n=5`, by reading it as the program `const n=5;`.
-fn parse_override(text: &str) -> Option<(String, TermKind)> {
+fn parse_override(text: &str) -> Option<(String, Expr)> {
     let mut sources = SourceMap::new();
     let file = sources.add("<const>", format!("const {text};"));
     let (tree, errors) = parser::parse(&sources, file);
@@ -264,9 +285,9 @@ fn parse_override(text: &str) -> Option<(String, TermKind)> {
     let ItemKind::Declaration(Declaration::Const(list)) = &item.kind else { return None };
     let [(name, value)] = &list[..] else { return None };
     // As in all options, `self` is a symbol.
-    let value =
-        if value.kind == TermKind::OwnNode { own_node::symbol() } else { value.kind.clone() };
-    Some((name.text.clone(), value))
+    let term = value.as_term()?;
+    let term = if *term == TermKind::OwnNode { own_node::symbol() } else { term.clone() };
+    Some((name.text.clone(), term.expr(value.span)))
 }
 
 fn malformed_override(text: &str) -> Diagnostic {

@@ -3,7 +3,7 @@
 use crate::tree::names::FreshNames;
 use dedalus::diagnostic::{Diagnostic, codes};
 use std::collections::{BTreeMap, BTreeSet};
-use syntax::ast::{Ast, Declaration, ItemKind, TermKind, all_items};
+use syntax::ast::{Ast, Declaration, Expr, ItemKind, all_items};
 use syntax::ready_made::PUBLIC_RELATIONS;
 use syntax::visit::{change, read};
 
@@ -52,11 +52,11 @@ pub(super) fn captured_symbol_error(program: &[Ast], ready_made: &[Ast]) -> Opti
     Some(error.help(format!("add `const {name} = {value};`, or rename this symbol")))
 }
 
-fn declared_constants(trees: &[Ast]) -> BTreeMap<&str, &TermKind> {
+fn declared_constants(trees: &[Ast]) -> BTreeMap<&str, &Expr> {
     let mut constants = BTreeMap::new();
     for item in all_items(trees) {
         if let ItemKind::Declaration(Declaration::Const(list)) = &item.kind {
-            constants.extend(list.iter().map(|(name, value)| (name.text.as_str(), &value.kind)));
+            constants.extend(list.iter().map(|(name, value)| (name.text.as_str(), value)));
         }
     }
     constants

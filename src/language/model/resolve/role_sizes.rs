@@ -3,9 +3,14 @@
 //! In one instance, such a constant is replaced by its value like any other. An answer about other
 //! networks has to [vary](crate::Model::lower_for_any_size) it, so we record where it stood.
 
+use super::computed::{self, Dependence};
+use dedalus::program::role_size::Scale;
 use dedalus::source::Span;
 use std::collections::BTreeMap;
-use syntax::ast::{Ast, Declaration, Item, ItemKind, NetworkMember, Time, all_items};
+use syntax::ast::{
+    Ast, Declaration, Expr, Item, ItemKind, NetworkMember, TermKind, Time, all_items,
+};
+use syntax::visit::change;
 use syntax::visit::read::{Part, parts};
 
 /// A constant that gives some roles their size, such as `n` in `nodes replica[n];`.
@@ -16,10 +21,20 @@ pub struct SizeConstant {
     pub name: String,
     /// All names of that value, including `name`.
     pub aliases: Vec<String>,
-    /// The names of the roles, in order of declaration.
-    pub roles: Vec<String>,
-    /// The places that read it, under any of its names.
+    /// The other constants that depend on it.
+    pub dependents: Vec<String>,
+    /// The names of the roles, in order of declaration, each with its size.
+    pub roles: Vec<(String, Scale)>,
+    /// The places that read it, under any of its names, or one of its dependents.
     pub uses: Vec<SizeUse>,
+}
+
+/// One of the [dependents](SizeConstant::dependents) of a size.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct ComputedSize {
+    pub name: String,
+    /// Its definition, in which only the constants that vary still have their names.
+    pub expr: Expr,
 }
 
 /// An occurrence of a [`SizeConstant`].
@@ -27,6 +42,8 @@ pub struct SizeConstant {
 pub struct SizeUse {
     /// The position of the name, or of the whole suffix in `r(X)@n`.
     pub span: Span,
+    /// The name that is written there.
+    pub name: String,
     /// What it stands for there.
     pub position: SizePosition,
 }
@@ -43,32 +60,58 @@ pub enum SizePosition {
 }
 
 impl SizeConstant {
+    /// Creates the entry of a base constant, without roles and uses.
+    fn new(name: &str, dependences: &BTreeMap<&str, Dependence<'_>>) -> Self {
+        let mut aliases = Vec::new();
+        let mut dependents = Vec::new();
+        for (other, dependence) in dependences.iter().filter(|(_, it)| it.bases.contains(name)) {
+            let list =
+                if dependence.linear == Some((1, 0)) { &mut aliases } else { &mut dependents };
+            list.push(other.to_string());
+        }
+        let name = name.to_string();
+        SizeConstant { name, aliases, dependents, roles: Vec::new(), uses: Vec::new() }
+    }
+
     /// Adds the uses in a tree whose constants have not been replaced yet.
     pub(crate) fn record_uses(&mut self, tree: &Ast) {
         for item in &tree.items {
-            for (name, used) in names_read(item) {
-                if self.aliases.iter().any(|alias| alias == name) {
-                    self.uses.push(used);
+            for (name, span, position) in names_read(item) {
+                if self.varies(name) {
+                    self.uses.push(SizeUse { span, name: name.to_string(), position });
                 }
             }
         }
     }
+
+    /// Returns whether the constant with this name changes with the size.
+    pub fn varies(&self, name: &str) -> bool {
+        self.aliases.iter().chain(&self.dependents).any(|it| it == name)
+    }
 }
 
 /// Returns the constants that size roles, in trees whose constants have not been replaced yet.
-/// `origins` maps each declared name to the one at the end of its chain of definitions.
-pub(super) fn collect(trees: &[Ast], origins: &BTreeMap<&str, &str>) -> Vec<SizeConstant> {
+pub(super) fn collect(
+    trees: &[Ast],
+    dependences: &BTreeMap<&str, Dependence<'_>>,
+    values: &BTreeMap<String, TermKind>,
+) -> Vec<SizeConstant> {
     let mut constants: Vec<SizeConstant> = Vec::new();
     for (role, size) in sized_roles(trees) {
-        let Some(&name) = origins.get(size) else { continue };
-        match constants.iter_mut().find(|constant| constant.name == name) {
-            Some(constant) => constant.roles.push(role.to_string()),
-            None => constants.push(SizeConstant {
-                name: name.to_string(),
-                aliases: aliases_of(name, origins),
-                roles: vec![role.to_string()],
-                uses: Vec::new(),
-            }),
+        let Dependence { bases, linear } = Dependence::of(size, dependences);
+        let scale = match linear {
+            Some((factor @ 1.., offset)) => Scale::Linear { factor, offset },
+            _ => {
+                let value = computed::evaluate(size, values).ok();
+                Scale::Other(value.and_then(|it| it.constant()?.integer()).unwrap_or_default())
+            }
+        };
+        for name in bases {
+            let index = constants.iter().position(|it| it.name == name).unwrap_or_else(|| {
+                constants.push(SizeConstant::new(name, dependences));
+                constants.len() - 1
+            });
+            constants[index].roles.push((role.to_string(), scale));
         }
     }
     for constant in &mut constants {
@@ -79,21 +122,40 @@ pub(super) fn collect(trees: &[Ast], origins: &BTreeMap<&str, &str>) -> Vec<Size
     constants
 }
 
-fn aliases_of(name: &str, origins: &BTreeMap<&str, &str>) -> Vec<String> {
-    let aliases = origins.iter().filter(|&(_, &origin)| origin == name);
-    aliases.map(|(alias, _)| alias.to_string()).collect()
+/// Returns the dependents of some `sizes`, in the `order` in which constants are evaluated.
+pub(super) fn computed(
+    sizes: &[SizeConstant],
+    order: &[&str],
+    definitions: &BTreeMap<&str, &Expr>,
+    values: &BTreeMap<String, TermKind>,
+) -> Vec<ComputedSize> {
+    let is_dependent =
+        |name: &&&str| sizes.iter().flat_map(|it| &it.dependents).any(|it| it == *name);
+    let define = |&name: &&str| {
+        let mut expr = definitions[name].clone();
+        change::Visitor(|part| {
+            if let change::Part::Term(term, _) = part
+                && let Some(operand) = term.symbol()
+                && !sizes.iter().any(|size| size.varies(operand))
+                && let Some(value) = values.get(operand)
+            {
+                term.clone_from(value);
+            }
+        })
+        .expr(&mut expr);
+        ComputedSize { name: name.to_string(), expr }
+    };
+    order.iter().filter(is_dependent).map(define).collect()
 }
 
-/// Returns each role whose size is a name, with that name.
-fn sized_roles(trees: &[Ast]) -> Vec<(&str, &str)> {
+/// Returns each role with its size.
+fn sized_roles(trees: &[Ast]) -> Vec<(&str, &Expr)> {
     let mut roles = Vec::new();
     for item in all_items(trees) {
         let ItemKind::Declaration(Declaration::Roles(members)) = &item.kind else { continue };
         for member in members {
-            if let NetworkMember::Role(role, size) = member
-                && let Some(name) = size.kind.symbol()
-            {
-                roles.push((role.text.as_str(), name));
+            if let NetworkMember::Role(role, size) = member {
+                roles.push((role.text.as_str(), size));
             }
         }
     }
@@ -102,19 +164,18 @@ fn sized_roles(trees: &[Ast]) -> Vec<(&str, &str)> {
 
 /// Returns the symbols and named steps of an item, unless no answer about other networks could
 /// depend on them.
-fn names_read(item: &Item) -> Vec<(&str, SizeUse)> {
+fn names_read(item: &Item) -> Vec<(&str, Span, SizePosition)> {
     let mut atoms = item.atoms();
     if let ItemKind::Fact(fact) = &item.kind {
         atoms.push(&fact.atom);
     }
     let is_location = |span| atoms.iter().flat_map(|atom| &atom.location).any(|it| it.span == span);
-    let as_structure = |span| SizeUse { span, position: SizePosition::Structure };
-    let as_term = |span| {
+    let as_structure = |name, span| (name, span, SizePosition::Structure);
+    let as_term = |name, span| {
         if is_location(span) {
-            return as_structure(span);
+            return as_structure(name, span);
         }
-        let position = relation_of_fact(item).map_or(SizePosition::Value, SizePosition::Fact);
-        SizeUse { span, position }
+        (name, span, relation_of_fact(item).map_or(SizePosition::Value, SizePosition::Fact))
     };
 
     let mut names = Vec::new();
@@ -126,7 +187,7 @@ fn names_read(item: &Item) -> Vec<(&str, SizeUse)> {
         ItemKind::Declaration(Declaration::Roles(members)) => {
             for member in members {
                 if let NetworkMember::Node(node) = member {
-                    names.extend(node.kind.symbol().map(|name| (name, as_structure(node.span))));
+                    names.extend(node.kind.symbol().map(|name| as_structure(name, node.span)));
                 }
             }
         }
@@ -135,12 +196,10 @@ fn names_read(item: &Item) -> Vec<(&str, SizeUse)> {
             let mut step = None;
             parts([item], |part| match part {
                 Part::Term(term, span) => {
-                    names.extend(term.symbol().map(|name| (name, as_term(span))))
+                    names.extend(term.symbol().map(|name| as_term(name, span)))
                 }
                 Part::Time(Time::Named(name)) => step = Some(name.as_str()),
-                Part::Span(span) => {
-                    names.extend(step.take().map(|name| (name, as_structure(*span))))
-                }
+                Part::Span(span) => names.extend(step.take().map(|name| as_structure(name, *span))),
                 Part::Time(_) | Part::Aggregated(_) | Part::Relation(_) | Part::Type(_) => {}
             });
         }

@@ -3,7 +3,7 @@
 //!
 //! The facts hold at every node. After `serial`, the name of a role stands for its nodes.
 
-use super::ConstDefinitions;
+use super::{ConstDefinitions, computed};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::source::Span;
 use std::collections::{BTreeMap, BTreeSet};
@@ -42,7 +42,15 @@ pub(super) fn expand(
             ItemKind::Declaration(Declaration::Roles(members)) => {
                 for member in members {
                     if let NetworkMember::Role(name, size) = member {
-                        let kind = sizes.get(&name.text).map_or(size.kind.clone(), |&it| it.into());
+                        let kind = match sizes.get(&name.text) {
+                            Some(&given) => given.into(),
+                            None => {
+                                computed::evaluate(size, &BTreeMap::new()).unwrap_or_else(|error| {
+                                    diagnostics.push(*error);
+                                    1.into()
+                                })
+                            }
+                        };
                         let size = Term { kind, span: size.span };
                         roles.push(new_role(trees, name, &size, &roles, diagnostics));
                     }

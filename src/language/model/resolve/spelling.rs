@@ -50,6 +50,7 @@ fn extension(item: &Item) -> Option<&'static str> {
         ItemKind::Declaration(Declaration::Message(..)) => Some("`message`"),
         ItemKind::Declaration(Declaration::Keep(_)) => Some("`keep`"),
         ItemKind::Declaration(Declaration::Timer(_)) => Some("`timer`"),
+        ItemKind::Declaration(Declaration::Connection(_)) => Some("`connection`"),
         ItemKind::Declaration(Declaration::Roles(_)) => Some("a role"),
         ItemKind::Rule(rule) => match rule.shorthand.as_ref()? {
             Shorthand::Once => Some("`once`"),

@@ -79,6 +79,9 @@ impl ImpossibleStep {
             StepError::FaultBesideCrash => {
                 format!("{place} has a crash, so it cannot have another fault")
             }
+            StepError::GapInConnection => {
+                format!("{place} loses a message on a connection, but not those behind it")
+            }
             StepError::SeveralMessages => {
                 format!(
                     "{place} delivers several messages, but the node receives one at a time \
@@ -145,6 +148,8 @@ impl ImpossibleStep {
                 "move the other fault to an earlier step; `crash{m(#b)}` says which messages the \
                  crash loses",
             ),
+            StepError::GapInConnection => error(codes::IMPOSSIBLE_STEP)
+                .help("a connection loses only a suffix, so let the crash lose the others too"),
             StepError::Recovering => error(codes::IMPOSSIBLE_STEP).help(format!(
                 "insert the step `{}`, without a message, timer or input, before this one",
                 program.show_node(self.node)
@@ -379,6 +384,8 @@ pub enum ClaimError {
     NotViolated(Property),
     /// A step of this node has a fault that the limits do not allow.
     FaultNotAllowed(NodeId, Fault),
+    /// This node breaks a connection, although the limit on disconnects is used up.
+    DisconnectNotAllowed(NodeId),
     /// The runs differ in this relation, but the program does not ask about its outcome.
     NotCompared(RelationId),
     /// The runs may differ only because this node crashes and has no outcome.
@@ -433,6 +440,10 @@ impl ClaimError {
                 let node = program.show_node(*node);
                 let fault = fault.show(program);
                 format!("the limits on faults do not allow `{fault}` in a step of {node}")
+            }
+            ClaimError::DisconnectNotAllowed(node) => {
+                let node = program.show_node(*node);
+                format!("the limits on faults do not allow a disconnect in a step of {node}")
             }
             ClaimError::NotCompared(relation) => {
                 format!(

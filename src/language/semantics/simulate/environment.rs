@@ -103,20 +103,23 @@ impl Simulation<'_> {
     /// # Errors
     /// Fails if the idle step of the node fails.
     pub fn offers(&mut self, node: NodeId) -> Result<Vec<Fact>, EvalError> {
-        let program = self.program;
+        let mut offers = self.offers_without_limits(node)?;
+        offers.retain(|offer| self.is_below_limit(offer));
+        Ok(offers)
+    }
+
+    fn offers_without_limits(&mut self, node: NodeId) -> Result<Vec<Fact>, EvalError> {
         let takes_no_input = self.has_crashed(node) || self.is_recovering(node);
-        if program.environment.inputs.is_empty() || takes_no_input {
+        if self.program.environment.inputs.is_empty() || takes_no_input {
             return Ok(Vec::new());
         }
+        Ok(self.idle_step(node)?.1.offers)
+    }
 
-        let (_, AsyncEffects { mut offers, .. }) = self.idle_step(node)?;
-        let is_below_limit = |rule: usize| {
-            program.environment.inputs[rule]
-                .limit
-                .is_none_or(|limit| self.past.inputs_taken[rule] < limit)
-        };
-        offers.retain(|offer| program.input_rule(offer.relation).is_some_and(is_below_limit));
-        Ok(offers)
+    fn is_below_limit(&self, offer: &Fact) -> bool {
+        self.program.input_rule(offer.relation).is_some_and(|rule| {
+            self.program.input_limit(rule).is_none_or(|limit| self.past.inputs_taken[rule] < limit)
+        })
     }
 
     /// Returns those of [`Self::offers`] that come from `must` rules.
@@ -130,11 +133,13 @@ impl Simulation<'_> {
         Ok(offers)
     }
 
-    /// Checks the input of a step, if it has one.
+    /// Checks the input of a step, if it has one. As for other faults, the limit on disconnects is
+    /// left to [`check_faults`](crate::divergence::check_faults).
     pub(super) fn check_input(&mut self, step: &ScheduledStep) -> Result<(), StepError> {
         let Some(offer) = &step.input else { return Ok(()) };
         let is_offered = step.deliver.is_empty()
-            && self.offers(step.node).map_err(StepError::Eval)?.contains(offer);
+            && self.offers_without_limits(step.node).map_err(StepError::Eval)?.contains(offer)
+            && (self.is_below_limit(offer) || step.disconnects(self.program));
         if is_offered {
             Ok(())
         } else {

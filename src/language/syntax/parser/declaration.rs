@@ -4,8 +4,8 @@
 use super::atom::is_variable;
 use super::{MAX_NESTING, Parsed, Parser};
 use crate::ast::{
-    Argument, Assumption, Atom, Clause, ClauseKind, Declaration, ExpectedFacts, Lattice, MergeType,
-    Name, NetworkMember, Table, Term,
+    Argument, Assumption, Atom, AwaitingTimer, Clause, ClauseKind, Connection, Declaration,
+    ExpectedFacts, Expr, Lattice, MergeType, Name, NetworkMember, Table, Term,
 };
 use crate::diagnostic::{Diagnostic, codes};
 use crate::token::TokenKind;
@@ -21,6 +21,7 @@ impl Parser<'_> {
             "rank" => self.rank(),
             "choice" => self.relation_names().map(Declaration::Choice),
             "durable" => self.relation_names().map(Declaration::Durable),
+            "timer" if self.at_awaiting_timer() => self.awaiting_timer(),
             "timer" => self.list(Self::timer_chain).map(Declaration::Timer),
             "history" => self.relation_names().map(Declaration::History),
             "keep" => self.relation_names().map(Declaration::Keep),
@@ -28,7 +29,9 @@ impl Parser<'_> {
             "serial" if self.at_end_mark() => Ok(Declaration::Serial(Vec::new())),
             "serial" => self.node_names().map(Declaration::Serial),
             "fifo" if self.at_end_mark() => Ok(Declaration::Fifo(Vec::new(), None)),
-            "fifo" => self.connection(),
+            "fifo" => self.ordered_messages(),
+            "connection" => self.connection(false),
+            "exclusive" => self.exclusive_connection(),
             "causal" if self.at_end_mark() => Ok(Declaration::Causal(Vec::new())),
             "causal" => self.relation_names().map(Declaration::Causal),
             "drift" => self.drift(),
@@ -123,7 +126,7 @@ impl Parser<'_> {
         }
         let name = self.name("the name of a role", HELP)?;
         self.advance();
-        let size = self.constant("a number of nodes")?;
+        let size = self.arithmetic("a number of nodes", HELP)?;
         self.expect(TokenKind::RightBracket, "`]`", HELP)?;
         Ok(NetworkMember::Role(name, size))
     }
@@ -151,8 +154,44 @@ impl Parser<'_> {
         Ok(chain)
     }
 
+    /// Whether the name at the cursor is followed by its columns or by `awaits`.
+    fn at_awaiting_timer(&self) -> bool {
+        self.is_call_ahead(0) || self.word_ahead(1) == "awaits"
+    }
+
+    /// Parses `timeout(J) awaits ask(J) while queued(J)`.
+    fn awaiting_timer(&mut self) -> Parsed<Declaration> {
+        const HELP: &str = "name a timer without its columns, `timer retry;`, or say which request \
+                            it waits for, `timer timeout(J) awaits ask(J);`";
+        let timer = self.atom_with_columns(HELP)?;
+        if !self.accept_word("awaits") {
+            return Err(self.unexpected("`awaits`", HELP));
+        }
+        let request = self.atom_with_columns(HELP)?;
+        let has_condition = self.accept_word("while");
+        let condition = has_condition.then(|| self.atom_with_columns(HELP)).transpose()?;
+        Ok(Declaration::AwaitingTimer(Box::new(AwaitingTimer { timer, request, condition })))
+    }
+
+    fn exclusive_connection(&mut self) -> Parsed<Declaration> {
+        if !self.accept_word("connection") {
+            return Err(self.unexpected("`connection`", "write `exclusive connection a, b;`"));
+        }
+        self.connection(true)
+    }
+
+    /// Parses the two ends of a connection.
+    fn connection(&mut self, is_exclusive: bool) -> Parsed<Declaration> {
+        const HELP: &str = "name two nodes or roles, as in `connection client, server;`, or one \
+                            role twice to connect its members";
+        let first = self.constant("a node or a role")?;
+        self.expect(TokenKind::Comma, "`,` and the other end", HELP)?;
+        let ends = [first, self.constant("a node or a role")?];
+        Ok(Declaration::Connection(Connection { ends, is_exclusive }))
+    }
+
     /// Parses `append, commit`, or `append by index`.
-    fn connection(&mut self) -> Parsed<Declaration> {
+    fn ordered_messages(&mut self) -> Parsed<Declaration> {
         const HELP: &str = "name the messages and then their column: `fifo append by index;`";
         if self.word() == "by" && self.kind_ahead(1) == TokenKind::Identifier {
             return Err(self.unexpected("the name of a relation", HELP));
@@ -231,7 +270,7 @@ impl Parser<'_> {
         self.atom()
     }
 
-    fn const_definition(&mut self) -> Parsed<(Name, Term)> {
+    fn const_definition(&mut self) -> Parsed<(Name, Expr)> {
         const HELP: &str =
             "give the value a name that starts with a lower-case letter: `const quorum = 2;`";
         if self.kind() == TokenKind::Identifier && is_variable(self.word()) {
@@ -239,10 +278,23 @@ impl Parser<'_> {
         }
         let name = self.name("the name of a value", HELP)?;
         self.expect(TokenKind::Equal, "`=`", HELP)?;
-        if matches!(self.kind(), TokenKind::LeftBrace | TokenKind::LeftParen) {
-            return Err(self.unexpected("an integer or a symbol", super::foreign_syntax::ONE_VALUE));
+        Ok((name, self.arithmetic("a value", super::foreign_syntax::ONE_VALUE)?))
+    }
+
+    /// Parses an integer, a symbol, or arithmetic with these, such as `n / 2 + 1`.
+    fn arithmetic(&mut self, expected: &str, help: &str) -> Parsed<Expr> {
+        let opens = matches!(self.kind(), TokenKind::LeftBrace | TokenKind::LeftParen);
+        let has_operator = self.kind() == TokenKind::Minus || self.kind_ahead(1).is_operator();
+        if !opens && !has_operator && !self.is_call_ahead(0) {
+            let Term { kind, span } = self.constant(expected)?;
+            return Ok(kind.expr(span));
         }
-        Ok((name, self.constant("a value")?))
+
+        let expr = self.expression()?;
+        let Some(span) = expr.first_non_arithmetic() else { return Ok(expr) };
+        let message = format!("expected {expected}, found `{expr}`");
+        let label = "not an integer, a symbol or arithmetic";
+        Err(self.report(Diagnostic::at(codes::UNEXPECTED_TOKEN, span, message, label).help(help)))
     }
 
     fn message(&mut self) -> Parsed<Declaration> {

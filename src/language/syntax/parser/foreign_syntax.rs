@@ -30,8 +30,8 @@ const ONLY_NAMES: &str =
     "declare only the name, and write any rule separately: `history ran; ran(J) :- run(J);`";
 const ONE_ROLE: &str = "`among` takes one role; for other nodes, write \
     `finally never apart() :- log(#a, X), notin log(#b, X);` and its mirror image";
-pub(super) const ONE_VALUE: &str = "a `const` is a single integer or symbol; for a set or a \
-    computed value, write a rule such as `job(J) :- J in 1..n;`";
+pub(super) const ONE_VALUE: &str = "a `const` is a symbol, or an integer such as `n / 2 + 1`; \
+    for a set, write a rule such as `job(J) :- J in 1..n;`";
 const UNEQUAL: &str = "inequality is written `X != Y`";
 const NOT_MEMBER: &str = "`notin` goes before the element: `notin X in S`";
 pub(super) const INVARIANT: &str =
@@ -174,9 +174,6 @@ impl Parser<'_> {
             ItemKind::Rule(_) if self.word() == "and" => Some(CONJUNCTION),
             ItemKind::Declaration(Declaration::Property(..)) if self.kind().is_arrow() => {
                 Some("the head of a rule needs its parentheses: `never bad() :- …;`")
-            }
-            ItemKind::Declaration(Declaration::Const(_)) if self.kind().is_operator() => {
-                Some(ONE_VALUE)
             }
             ItemKind::Declaration(Declaration::Converge(..)) if self.kind() == TokenKind::Comma => {
                 Some(ONE_ROLE)

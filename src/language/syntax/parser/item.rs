@@ -10,7 +10,7 @@ use crate::token::TokenKind;
 
 const ITEM: &str = "an include, a declaration, a fact or a rule";
 /// The keywords that can start an item.
-pub const ITEM_KEYWORDS: [&str; 37] = [
+pub const ITEM_KEYWORDS: [&str; 39] = [
     "include",
     "nodes",
     "output",
@@ -24,6 +24,8 @@ pub const ITEM_KEYWORDS: [&str; 37] = [
     "serial",
     "fifo",
     "causal",
+    "connection",
+    "exclusive",
     "drift",
     "assume",
     "maybe",

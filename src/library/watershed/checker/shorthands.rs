@@ -13,6 +13,7 @@ use crate::json::{
     CheckObject, ClassificationObject, EquivObject, ProofObject, ReplayObject, ToleranceObject,
 };
 use crate::{Checker, Error, Report};
+use dedalus::program::FaultKind;
 
 impl Checker {
     /// Checks the properties, and whether the outcome depends on when messages arrive, like
@@ -101,12 +102,20 @@ impl Checker {
     /// Returns the same errors as [`Self::check`], and an error if all goals are `reachable`.
     pub fn faults(&self) -> Result<Report<ToleranceObject>, Error> {
         let faults = &self.settings.options.faults;
-        let checker = self
+        let mut checker = self
             .clone()
             .omissions(faults.omissions.max(1))
             .crashes(faults.crashes.max(1))
             .restarts(faults.restarts.max(1))
-            .duplications(faults.duplications.max(1));
+            .duplications(faults.duplications.max(1))
+            .disconnects(faults.disconnects.max(1));
+        let optional = [
+            (FaultKind::Omission, faults.omissions),
+            (FaultKind::Duplication, faults.duplications),
+            (FaultKind::Disconnect, faults.disconnects),
+        ];
+        let unset = optional.into_iter().filter(|&(_, count)| count == 0);
+        checker.settings.options.faults.defaults = unset.map(|(kind, _)| kind).collect();
         checker.ask(FaultTable { shows_traces: true })
     }
 

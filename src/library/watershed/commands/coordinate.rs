@@ -10,6 +10,7 @@ use crate::session::{Budget, Progress, Session};
 use blazes::codes;
 use blazes::coordinate::{CoordinateOptions, Coordination, Prices, coordinate_loaded, view};
 use dedalus::diagnostic::Diagnostic;
+use dedalus::program::unsupported;
 use dedalus::source::SourceMap;
 use questions::error::both;
 use questions::json::Statistics;
@@ -47,7 +48,7 @@ impl Command for Coordinate {
         "coordinate"
     }
 
-    fn run(self, settings: Settings, budget: &Budget, session: &Session) -> Answered<Self> {
+    fn run(self, mut settings: Settings, budget: &Budget, session: &Session) -> Answered<Self> {
         let Coordinate { only, prices, aims, excludes_faults, output_file } = self;
         let (prices, ()) = both(
             prices.map_or(Ok(Prices::default()), |path| read_prices(&path)),
@@ -57,6 +58,7 @@ impl Command for Coordinate {
         session.will_write("--output-file", output_file.as_deref());
 
         let files = &session.request.files;
+        settings.options.gap = Some(&unsupported::COORDINATE);
         let subject = session.accept(settings.load()?)?;
         let options = CoordinateOptions { prices, aims, only, excludes_faults };
         let answer =

@@ -6,6 +6,7 @@ pub use edelweiss::keywords::ReclaimVerdict;
 
 use super::{Answered, Command, reject_settings, replaced_facts};
 use crate::session::{Budget, Session};
+use dedalus::program::unsupported;
 use edelweiss::question::{MessageFaults, ReclaimAnswer, ReclaimOptions, reclaim};
 use edelweiss::view::ReclaimCase;
 use model::ResolveOptions;
@@ -40,7 +41,11 @@ impl Command for Reclaim {
         reject_settings("reclaim", &[("faults", has_faults), ("property", has_selection)])?;
         session.will_write("--output-file", self.output_file.as_deref());
 
-        let reading = ResolveOptions { limits_inputs: true, ..settings.options };
+        let reading = ResolveOptions {
+            limits_inputs: true,
+            gap: Some(&unsupported::RECLAIM),
+            ..settings.options
+        };
         let (read, model) = read_model(&settings.inputs, &reading);
         let AnalyzedProgram { sources, program, analysis } =
             &session.accept(LoadedProgram::closed(read)?)?.into_runnable_model()?;

@@ -181,6 +181,7 @@ fn inapplicable_options(settings: &Settings) -> Vec<Diagnostic> {
         ("--omissions", faults.omissions > 0),
         ("--restarts", faults.restarts > 0),
         ("--duplications", faults.duplications > 0),
+        ("--disconnects", faults.disconnects > 0),
         ("--faulty", faults.nodes.is_some()),
         ("--compare", settings.options.outputs.is_some()),
         ("--valuation", settings.valuation.is_some()),

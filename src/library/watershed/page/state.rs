@@ -15,7 +15,7 @@ use render::words::{counted, listed};
 use semantics::eval::EvalError;
 
 use semantics::{Simulation, StepError, StepRecord};
-use witness::trace::{ExplainedFact, Inspector, RecordedRun, spell_fact};
+use witness::trace::{ExplainedFact, Inspector, RecordedRun, spell_connection_event, spell_fact};
 
 /// The maximum number of facts or messages in a list.
 pub(crate) const MAX_LISTED: usize = 200;
@@ -157,7 +157,9 @@ fn step_buttons(
 /// Returns the verb and the fact on the button of an offer.
 fn button_label(program: &Program, offer: &StepOffer) -> (&'static str, String) {
     let fact = &offer.message.fact;
-    let (verb, text) = if offer.is_input {
+    let (verb, text) = if let Some(label) = spell_connection_event(program, fact) {
+        label
+    } else if offer.is_input {
         ("Take the input ", spell_fact(program, &program.input_of(fact)))
     } else if program.is_timer(fact.relation) {
         ("Fire ", spell_fact(program, fact))

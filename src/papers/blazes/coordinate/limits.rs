@@ -70,7 +70,7 @@ pub fn check_robustness(
     // With `--faulty`, the user has said which faults can happen.
     let is_unchecked =
         |&kind: &FaultKind| original.faults.max(kind) == 0 && original.faults.nodes.is_none();
-    for kind in FaultKind::ALL.into_iter().filter(is_unchecked) {
+    for kind in original.fault_kinds().into_iter().filter(is_unchecked) {
         let fault = SingleFault { kind, node: None };
         if let FaultComparison::Worse(found) = fault.compare(original, &program, &budget, options) {
             regressions.push(found);

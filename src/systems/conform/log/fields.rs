@@ -12,8 +12,19 @@ use serde_json::value::RawValue;
 use std::collections::BTreeMap;
 
 /// The fields that have a meaning. All others are ignored.
-const FIELDS: [&str; 10] =
-    ["node", "step", "input", "received", "sent", "holds", "state", "timers", "restart", "crash"];
+const FIELDS: [&str; 11] = [
+    "node",
+    "step",
+    "input",
+    "received",
+    "sent",
+    "holds",
+    "state",
+    "timers",
+    "restart",
+    "crash",
+    "disconnected",
+];
 
 /// This field is for comments, so it is not taken for a misspelling of `node`.
 const COMMENT_FIELD: &str = "note";
@@ -78,6 +89,7 @@ fn fits(line: &SourceLine<'_>, value: &RawValue, field: &str) -> bool {
     let text = value.get();
     match field {
         "node" => true,
+        "disconnected" => false,
         "step" => text.parse::<u64>().is_ok(),
         "restart" | "crash" => text.parse::<bool>().is_ok(),
         "state" => serde_json::from_str::<BTreeMap<String, Vec<Vec<&RawValue>>>>(text)

@@ -29,6 +29,8 @@ pub(super) struct ParsedLine {
     /// The relations under `state`, with their facts.
     pub state: BTreeMap<String, Vec<LoggedString>>,
     pub timers: Option<Vec<LoggedString>>,
+    /// The peer under `disconnected`. Only programs with connections read that field.
+    pub disconnected: Option<Result<LoggedString, Box<Diagnostic>>>,
     /// The restart or crash with which the step ends.
     pub ending: Option<LoggedFault>,
 }
@@ -105,6 +107,8 @@ struct RawLine<'a> {
     state: BTreeMap<String, Vec<&'a RawValue>>,
     #[serde(borrow, default)]
     timers: Option<&'a RawValue>,
+    #[serde(borrow, default)]
+    disconnected: Option<&'a RawValue>,
     #[serde(default)]
     restart: Option<bool>,
     #[serde(default)]
@@ -138,6 +142,7 @@ impl SourceLine<'_> {
             state: self.parse_state(&raw.state)?,
             timers: self.parse_facts(raw.timers)?,
             node: self.parse_node(raw.node)?,
+            disconnected: raw.disconnected.map(|peer| self.parse_node(peer)),
             ending: self.parse_ending(&raw)?,
             step_label: raw.step.map(|step| canonical(step, 0)),
         })

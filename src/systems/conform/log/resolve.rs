@@ -7,7 +7,7 @@ use super::MAX_ERRORS;
 use super::parse::{LoggedString, Notation, ParsedLine};
 use crate::codes;
 use dedalus::diagnostic::Diagnostic;
-use dedalus::program::{Fact, LocatedFact, NodeId, Program, RelationKind, Spelling};
+use dedalus::program::{Fact, LocatedFact, NodeId, Program, RelationId, RelationKind, Spelling};
 use dedalus::schedule::parse;
 use semantics::log::{ExactState, LoggedStep};
 use std::collections::BTreeMap;
@@ -65,6 +65,7 @@ fn merge(program: &Program, step: &mut LoggedStep, later: LoggedStep) {
     step.input.extend(later.input);
     step.sent.extend(later.sent);
     step.holds.extend(later.holds);
+    step.disconnected = later.disconnected.or(step.disconnected);
     step.state.facts.retain(|fact| {
         program.is_event(fact.relation) || !later.state.relations.contains(&fact.relation)
     });
@@ -104,7 +105,7 @@ impl<'p> Resolver<'p> {
         let input = line.input.iter().flatten();
         let holds = line.holds.iter().flatten();
         let sent = line.sent.iter().flatten();
-        Some(LoggedStep {
+        let step = LoggedStep {
             lines: vec![(line.number, line.span)],
             node,
             input: input.filter_map(|fact| self.resolve_input(fact, node)).collect(),
@@ -114,8 +115,49 @@ impl<'p> Resolver<'p> {
             holds: holds.filter_map(|fact| self.resolve_local_fact(fact, node)).collect(),
             sent: sent.filter_map(|fact| self.resolve_fact(fact, None)).collect(),
             state: self.resolve_state(line, node),
+            disconnected: self.resolve_peer(line, node),
             ending: line.ending,
-        })
+        };
+        self.refuse_awaiting_timers(line, &step);
+        Some(step)
+    }
+
+    /// Resolves the field `disconnected`. Without connections, it is ignored like an unknown one.
+    fn resolve_peer(&mut self, line: &ParsedLine, node: NodeId) -> Option<NodeId> {
+        let program = self.program;
+        let says_more = line.fact_lists().next().is_some()
+            || line.ending.is_some()
+            || line.step_label.is_some();
+        let field = line.disconnected.as_ref();
+        let name = match field.filter(|_| program.connections().is_some() || !says_more)? {
+            Ok(name) => name,
+            Err(error) => {
+                self.errors.push(Diagnostic::clone(error));
+                return None;
+            }
+        };
+
+        let peer = self.resolve_node(name)?;
+        if !program.are_connected(node, peer) {
+            let [node, peer] = [node, peer].map(|it| program.show_node(it));
+            let message = format!("the program has no connection between {node} and {peer}");
+            let error = Diagnostic::at(codes::LOG_LINE, name.span, message, "not a peer");
+            self.errors.push(error.help(format!("declare `connection {node}, {peer};`")));
+        }
+        Some(peer)
+    }
+
+    /// A timer that awaits an answer is not set for the engines while it waits.
+    fn refuse_awaiting_timers(&mut self, line: &ParsedLine, step: &LoggedStep) {
+        let Some(connections) = self.program.connections() else { return };
+        let is_listed = |&&timer: &&RelationId| {
+            step.state.timers.is_some() || step.sent.iter().any(|it| it.fact.relation == timer)
+        };
+        let Some(&timer) = connections.awaiting_timers.iter().find(is_listed) else { return };
+        let name = self.program.source_name(timer);
+        let message = format!("a log cannot say when `{name}` is set, because it has `awaits`");
+        let error = Diagnostic::at(codes::LOG_LINE, line.span, message, "in `sent` or `timers`");
+        self.errors.push(error.help("log only that it fires, under `received`"));
     }
 
     fn resolve_state(&mut self, line: &ParsedLine, node: NodeId) -> ExactState {

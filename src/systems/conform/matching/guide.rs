@@ -39,9 +39,9 @@
 //! or fewer lines are left, and induction does the rest. With `--ordered`, all lines that must
 //! precede this one are already explained, so the order is respected too.
 //!
-//! This reduction is off where steps cannot be moved: with `drift` or timers that wait for each
-//! other, while global snapshots are checked, or if the step receives an ordered message, which
-//! another sender might send too.
+//! This reduction is off where steps cannot be moved: with `drift`, connections or timers that wait
+//! for each other, while global snapshots are checked, or if the step receives an ordered message,
+//! which another sender might send too.
 
 mod attempts;
 
@@ -293,9 +293,8 @@ impl<'a> LogGuide<'a> {
             let batch_size = 1;
             for delivery in self.system.unlogged_messages(&from.state, node, batch_size) {
                 let is_duplicate = delivery.slot.is_some_and(|slot| slot.is_duplicate);
-                if is_duplicate
-                    || self.system.lines.awaited_copies(node, explained, delivery.fact) > 0
-                {
+                let Some(message) = self.system.as_written(delivery.fact) else { continue };
+                if is_duplicate || self.system.lines.awaited_copies(node, explained, message) > 0 {
                     continue;
                 }
                 let step = Step::idle(node).also_receiving(&[delivery]);
@@ -330,8 +329,17 @@ impl<'a> LogGuide<'a> {
             }
         }
 
-        // With `drift`, the lines may just be waiting for the slowest nodes to catch up.
+        // The lines may just be waiting for what no log has.
         let program = self.system.program;
+        for node in program.node_ids() {
+            for step in self.system.connection_steps(&from.state, node) {
+                let is_hidden = self.system.is_hidden(&from.state, &step);
+                let likelihood = if is_hidden { Likelihood::Likely } else { Likelihood::Ordinary };
+                self.try_step(from, step, likelihood)?;
+            }
+        }
+
+        // With `drift`, they may be waiting for the slowest nodes to catch up.
         if program.delivery.drift.is_some() {
             for id in program.node_ids() {
                 let node = &from.state.nodes[id];
@@ -366,7 +374,8 @@ impl<'a> LogGuide<'a> {
     /// reduction.
     fn can_move_to_front(&self, step: &Step) -> bool {
         let program = self.system.program;
-        let nodes_wait = program.has(Feature::Drift) || program.has(Feature::Durations);
+        let waiting = [Feature::Drift, Feature::Durations, Feature::Connections];
+        let nodes_wait = waiting.iter().any(|&feature| program.has(feature));
         let checks_snapshots = self.settings.avoids_violations && self.system.has_global_invariants;
         // Only ordered messages and duplicates have a slot in a packet.
         let receives_from_packet = step.deliveries.iter().any(|delivery| delivery.slot.is_some());
@@ -434,6 +443,8 @@ impl<'a> LogGuide<'a> {
         if extra == 0 {
             let with_offers = self.variants_with_offers(&from.state, &bases);
             bases.extend(with_offers);
+            let steps = self.system.connection_steps(&from.state, node);
+            bases.extend(steps.into_iter().map(|step| BaseStep { step, optional: &[] }));
         }
 
         for base in bases {
@@ -495,7 +506,13 @@ impl<'a> LogGuide<'a> {
         // loses.
         let program = self.system.program;
         let is_crash_observed = self.settings.avoids_violations && program.watches_crashes();
-        let waiting = [Feature::Drift, Feature::Durations, Feature::Causal, Feature::SortedSends];
+        let waiting = [
+            Feature::Drift,
+            Feature::Durations,
+            Feature::Causal,
+            Feature::SortedSends,
+            Feature::Connections,
+        ];
         let crash_matters =
             is_crash_observed || waiting.iter().any(|&feature| program.has(feature));
 

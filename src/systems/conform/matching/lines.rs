@@ -1,7 +1,7 @@
 //! The log as the search reads it: with interned facts, indexed by node, and ranked in the order in
 //! which its lines probably happened.
 
-use dedalus::program::{Fact, NodeId, Program, RelationId};
+use dedalus::program::{ConnectionPart, Fact, NodeId, Program, RelationId};
 use rustc_hash::FxHashMap;
 use semantics::facts::SortedFacts as _;
 use semantics::log::{LoggedFault, LoggedStep};
@@ -32,7 +32,9 @@ pub(super) struct Line {
     pub offers: Vec<Option<FactId>>,
     pub received: Option<Vec<FactId>>,
     pub sent: Vec<Message>,
+    /// This includes the helper for `disconnected`, if the line has that field.
     pub holds: Vec<FactId>,
+    pub has_disconnected: bool,
     /// The relations that the line lists in full, with their facts.
     pub state: Vec<(RelationId, Vec<FactId>)>,
     pub timers: Option<BTreeSet<FactId>>,
@@ -76,7 +78,10 @@ impl Line {
             step.state.relations.iter().map(|&relation| {
                 (relation, intern_all(facts, step.state.facts.of_relation(relation)))
             });
+        let event = program.shared_helper(ConnectionPart::Event).zip(step.disconnected);
+        let event = event.map(|(event, peer)| Fact::unary(event, program.node_value(peer)));
         Line {
+            has_disconnected: event.is_some(),
             state: state.collect(),
             timers: step
                 .state
@@ -90,7 +95,7 @@ impl Line {
             offers,
             received: step.received.as_ref().map(|received| intern_all(facts, received)),
             sent: step.sent.iter().map(|sent| (sent.node, facts.intern(&sent.fact))).collect(),
-            holds: intern_all(facts, &step.holds),
+            holds: intern_all(facts, step.holds.iter().chain(&event)),
             ending: step.ending,
             is_only_ending,
         }
@@ -117,6 +122,8 @@ pub(super) struct Lines {
     by_node: Vec<Vec<LineIndex>>,
     /// For each message, the positions at which its addressee receives it, once per copy.
     receipts: FxHashMap<Message, Vec<u32>>,
+    /// For each node, whether a line of it has `disconnected`.
+    pub lists_disconnects: Vec<bool>,
 }
 
 impl Index<LineIndex> for Lines {
@@ -140,6 +147,7 @@ impl Lines {
             all: Vec::new(),
             by_node: vec![Vec::new(); program.nodes.len()],
             receipts: FxHashMap::default(),
+            lists_disconnects: vec![false; program.nodes.len()],
         };
         for (index, step) in (0..).zip(log) {
             let line = Line::new(program, log, step, facts);
@@ -147,6 +155,7 @@ impl Lines {
             for message in line.received_messages() {
                 lines.receipts.entry(message).or_default().push(position);
             }
+            lines.lists_disconnects[line.node] |= line.has_disconnected;
             lines.by_node[line.node].push(index);
             lines.all.push(line);
         }

@@ -157,7 +157,7 @@ type Channel = (NodeId, Option<u32>);
 
 impl Network<'_> {
     fn connection(&self, fact: FactId) -> Option<u32> {
-        self.program.connection(self.facts.get(fact).relation)
+        self.program.channel(self.facts.get(fact))
     }
 
     fn is_ordered(&self, fact: FactId) -> bool {
@@ -170,6 +170,12 @@ impl Network<'_> {
 
     fn is_timer(&self, fact: FactId) -> bool {
         self.program.is_timer(self.facts.get(fact).relation)
+    }
+
+    /// Returns whether a fact in flight is a written message, or carries it on a connection.
+    fn stands_for(&self, sent: FactId, written: FactId) -> bool {
+        let carried = || self.program.message_on_wire(self.facts.get(sent));
+        sent == written || carried().is_some_and(|message| message == *self.facts.get(written))
     }
 
     fn fault(&self, packet: &Packet, fact: FactId, fate: Fate) -> MessageFault {
@@ -248,7 +254,7 @@ impl Network<'_> {
             let choices: Vec<Delivery> = if copies_taken < self.direct_copies(inbox, fact) {
                 vec![Delivery::direct(fact)]
             } else {
-                in_packets.iter().copied().filter(|delivery| delivery.fact == fact).collect()
+                in_packets.iter().copied().filter(|it| self.stands_for(it.fact, fact)).collect()
             };
 
             let mut extended = Vec::new();
@@ -383,6 +389,11 @@ impl Network<'_> {
             let lost = overtaken_among(&inbox.packets[index].originals, false);
             let never_duplicated = overtaken_among(&inbox.packets[index].duplicates, true);
 
+            // A connection has no gaps.
+            let relation = |&fact: &FactId| self.facts.get(fact).relation;
+            if lost.iter().any(|fact| self.program.connection_part(relation(fact)).is_some()) {
+                return Err(Impossible);
+            }
             // A lost message has no duplicate.
             if lost.iter().any(|&fact| batch.contains(&Delivery::duplicate(fact, index))) {
                 return Err(Impossible);

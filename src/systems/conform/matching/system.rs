@@ -2,8 +2,9 @@
 //! step.
 //!
 //! [`observe`] checks steps against the `never` properties, and [`reconstruct`] turns a path into a
-//! run that can be replayed.
+//! run that can be replayed. [`connections`] has the steps that a log cannot know of.
 
+mod connections;
 mod observe;
 mod reconstruct;
 
@@ -17,7 +18,8 @@ use crate::incremental::{
     DerivedSets, EvaluatedRules, FactSetStore, IncrementalEvaluator, StoredFacts,
 };
 use crate::maps::MapId;
-use dedalus::program::{FaultLimits, Feature, NodeId, Program, When};
+use dedalus::program::{ConnectionPart, FaultLimits, Feature, NodeId, Program, When};
+use itertools::Itertools as _;
 use observe::ObservedStep;
 use rustc_hash::FxHashMap;
 use semantics::budget::Budget;
@@ -130,12 +132,21 @@ pub(super) struct LocalResult {
     /// What the async rules derive, sorted. Besides messages, these are timers, their
     /// cancellations, and *offers*: the inputs that `may` and `must` rules let the node take.
     sent: Vec<Message>,
+    /// The same as a log writes it, if the program has connections.
+    written: Option<Vec<Message>>,
+    reads_connection: bool,
+    /// Whether the step gets `disconnected`.
+    is_disconnected: bool,
     /// In how many facts the step differs from `holds` and `state` in its line.
     wrong_facts: usize,
     violates_local_invariant: bool,
 }
 
 impl LocalResult {
+    fn written(&self) -> &[Message] {
+        self.written.as_ref().unwrap_or(&self.sent)
+    }
+
     fn sent_to(&self, node: NodeId) -> impl Iterator<Item = FactId> {
         self.sent.iter().filter(move |&&(to, _)| to == node).map(|&(_, fact)| fact)
     }
@@ -289,14 +300,17 @@ impl<'a> LogSystem<'a> {
         explained: u32,
         work: impl FnOnce(&mut Network<'_>) -> T,
     ) -> T {
+        let FactSetStore { facts, maps } = &mut self.store;
+        let facts = &*facts;
         let max_receipts = &|fact| {
-            if self.guarantees.complete {
+            if self.guarantees.complete
+                && !self.program.serves_connections(facts.get(fact).relation)
+            {
                 self.lines.awaited_copies(node, explained, fact)
             } else {
                 UNBOUNDED
             }
         };
-        let FactSetStore { facts, maps } = &mut self.store;
         work(&mut Network { program: self.program, facts, maps, node, max_receipts })
     }
 
@@ -364,6 +378,12 @@ impl<'a> LogSystem<'a> {
                 });
             }
         }
+
+        if received.is_empty() && line.offers == [None] {
+            let ending = line.ending;
+            let others = self.connection_steps(state, node).into_iter();
+            steps.extend(others.map(|step| Step { line: Some(index), ending, ..step }));
+        }
         steps
     }
 
@@ -383,7 +403,7 @@ impl<'a> LogSystem<'a> {
             let Some(rule) = self.program.input_rule(self.store.relation_of(fact)) else {
                 continue;
             };
-            let limit = self.program.environment.inputs[rule].limit;
+            let limit = self.program.input_limit(rule);
             if limit.is_none_or(|limit| state.inputs_taken[rule] < limit) {
                 offers.push(fact);
             }
@@ -441,14 +461,23 @@ impl<'a> LogSystem<'a> {
         }
 
         let expected = line_to_check.iter().flat_map(|&line| &self.lines[line].holds);
+        let holds = |part| program.shared_helper(part).is_some_and(|it| evaluator.has_facts(it));
         let mut result = LocalResult {
             derived,
+            written: None,
+            reads_connection: holds(ConnectionPart::Reads),
+            is_disconnected: holds(ConnectionPart::Event),
             sent: evaluator.sent().iter().copied().collect(),
             wrong_facts: expected.filter(|&&fact| !evaluator.holds(&self.store, fact)).count(),
             violates_local_invariant: program
                 .never_relations()
                 .any(|never| evaluator.has_facts(never)),
         };
+        if program.connections().is_some() {
+            let written =
+                result.sent.iter().filter_map(|&(to, it)| Some((to, self.as_written(it)?)));
+            result.written = Some(written.sorted().collect());
+        }
         if let Some(line) = line_to_check {
             result.wrong_facts += self.compare_state(line, derived.stored)?;
         }
@@ -502,16 +531,17 @@ impl<'a> LogSystem<'a> {
         local: &LocalResult,
         pending_timers: MapId,
     ) -> usize {
-        let Some(index) = step.line else { return 0 };
+        let mut mismatches = usize::from(self.misuses_connection(step, local));
+        let Some(index) = step.line else { return mismatches };
         let line = &self.lines[index];
-        let mut mismatches = local.wrong_facts;
+        mismatches += local.wrong_facts;
         if let Some(logged) = &line.timers {
             let timers = self.timers_after(step, local, pending_timers);
             mismatches += logged.symmetric_difference(&timers).count();
         }
 
         for &(to, fact) in &line.sent {
-            let is_sent = local.sent.binary_search(&(to, fact)).is_ok();
+            let is_sent = local.written().binary_search(&(to, fact)).is_ok();
             let is_pending = to == step.node && self.store.maps.get(pending_timers, fact.0) > 0;
             if !is_sent && !is_pending {
                 mismatches += 1;
@@ -520,7 +550,7 @@ impl<'a> LogSystem<'a> {
 
         let lists_all_messages = self.guarantees.has_sends && !line.is_only_ending;
         if lists_all_messages {
-            for &(to, fact) in &local.sent {
+            for &(to, fact) in local.written() {
                 if self.is_message(fact) && !line.sent.contains(&(to, fact)) {
                     mismatches += 1;
                 }
@@ -560,7 +590,8 @@ impl<'a> LogSystem<'a> {
         } else {
             step.deliveries.len() > 1 && program.is_serial(step.node)
         };
-        let is_surplus = self.guarantees.has_steps && step.line.is_none();
+        let is_surplus =
+            self.guarantees.has_steps && step.line.is_none() && !self.is_connection_step(step);
         if node.has_crashed || is_too_far_ahead || receives_too_many || is_surplus {
             return Ok(None);
         }
@@ -582,7 +613,7 @@ impl<'a> LogSystem<'a> {
                 return Ok(None);
             }
             if let Some(rule) = program.input_rule(self.store.relation_of(offer))
-                && program.environment.inputs[rule].limit.is_some()
+                && program.input_limit(rule).is_some()
             {
                 state.inputs_taken[rule] += 1;
             }
@@ -698,14 +729,17 @@ impl<'a> LogSystem<'a> {
         // There are only finitely many logged steps, so their messages can be counted exactly.
         let cap = if step.line.is_some() { UNBOUNDED } else { self.cap };
 
+        let notices = if crashes { self.program.crash_notices(from) } else { Vec::new() };
         let past = state.nodes[from].inbox.past.clone();
         if let Some(own_steps) = state.nodes[from].inbox.past.get_mut(from.index()) {
             *own_steps += 1;
         }
 
         for (to, addressee) in NodeId::enumerate(&mut state.nodes) {
-            let originals: Vec<FactId> =
+            let mut originals: Vec<FactId> =
                 local.sent_to(to).filter(|&fact| self.is_message(fact)).collect();
+            let notices = notices.iter().filter(|notice| notice.node == to);
+            originals.extend(notices.map(|notice| self.store.facts.intern(&notice.fact)));
             // The sender's own inbox is always normalized, because the step may have taken messages
             // out of that inbox.
             let is_affected = to == from || !originals.is_empty();

@@ -47,6 +47,9 @@ impl<'a> LogProblem<'a> {
         budget: &'a Budget,
     ) -> Self {
         let mut program = program.clone();
+        let disconnects = log.iter().filter(|step| step.disconnected.is_some()).count();
+        program.faults.disconnects = program.faults.disconnects.saturating_add(disconnects as u32);
+
         let mut initial_events = Vec::new();
         if guarantees.has_inputs {
             initial_events = remove_events(&mut program, log);
@@ -138,8 +141,14 @@ impl<'a> LogProblem<'a> {
         let before = self.replay_steps(run, &mut simulation).ok()?;
 
         let available = simulation.in_flight_to(rejected.step.node);
-        let absent = absent_messages(&rejected.step.deliver, &available);
-        let in_flight = available.into_iter().map(|message| message.fact).collect();
+        let as_written = |message: &Delivered| program.as_written(&message.fact);
+        let mut absent = absent_messages(&rejected.step.deliver, &available);
+        let mut in_flight = BTreeSet::from_iter(available.iter().filter_map(as_written));
+        // What is further back on a connection is no closer to arriving than what is not sent.
+        if program.connections().is_some() {
+            absent = absent.iter().filter_map(|fact| program.as_written(fact)).collect();
+            in_flight.retain(|fact| !absent.contains(fact));
+        }
 
         let step = simulation.deliver(&rejected.step);
         let mut unsent = BTreeSet::new();
@@ -147,7 +156,7 @@ impl<'a> LogProblem<'a> {
         let mut state = None;
         if let Ok(record) = &step {
             state = logged.state.after(record, &mut self.evaluator()).ok();
-            unsent = logged.unsent(record);
+            unsent = logged.unsent(record, &program);
             unlogged = logged.unlogged(record, &self.program, self.guarantees);
         }
 

@@ -72,6 +72,7 @@ fn has_claim(step: &LoggedStep, guarantees: LogGuarantees) -> bool {
     let has_facts = !step.input.is_empty()
         || !step.sent.is_empty()
         || !step.holds.is_empty()
+        || step.disconnected.is_some()
         || step.received.as_ref().is_some_and(|received| !received.is_empty());
     let has_exact_state = !step.state.relations.is_empty() || step.state.timers.is_some();
     has_facts || has_exact_state || (guarantees.has_sends && !step.is_only_ending())

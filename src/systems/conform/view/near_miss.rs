@@ -29,6 +29,7 @@ pub fn rows(
         sentences.push(comparison.describe_absent_messages());
     }
     if let Ok(step) = &attempt.step {
+        sentences.extend(comparison.describe_connections(step));
         sentences.extend(comparison.describe_wrong_messages(step));
         sentences.extend(comparison.describe_missing_facts(step));
         sentences.extend(comparison.describe_wrong_state());
@@ -60,10 +61,12 @@ impl Comparison<'_> {
                  but the log has a message, timer or input in this step"
             ),
             StepError::OutOfOrder { fact, earlier, from, order } => {
+                let is_on_connection = self.program.message_on_wire(fact).is_some();
                 let fact = self.show_fact(fact);
                 let earlier = self.show_fact(earlier);
                 let from = self.program.show_node(*from);
                 let when = match order {
+                    MessageOrder::Fifo if is_on_connection => "earlier on that connection",
                     MessageOrder::Fifo => "earlier (`fifo`)",
                     MessageOrder::Sorted => "ahead of it (`fifo … by`)",
                     MessageOrder::Causal => "causally earlier (`causal`)",
@@ -87,6 +90,7 @@ impl Comparison<'_> {
             StepError::NotInFlight { .. }
             | StepError::SeveralSenders { .. }
             | StepError::FaultBesideCrash
+            | StepError::GapInConnection
             | StepError::Eval(_)
             | StepError::Observe(_) => return None,
         };
@@ -105,11 +109,26 @@ impl Comparison<'_> {
 
     /// Returns the start of a sentence, such as "b gets ping(#b)".
     fn describe_arrivals(&self, step: &StepRecord) -> Text {
-        if step.delivered.is_empty() {
+        let delivered = step.written_deliveries(self.program);
+        if delivered.is_empty() {
             return format!("{} gets no message", self.node).into();
         }
-        let arrived = self.list_facts(step.delivered.iter().map(|delivered| &delivered.fact));
+        let arrived = self.list_facts(delivered.iter().map(|delivered| &delivered.fact));
         Text::from(format!("{} gets ", self.node)).and(arrived)
+    }
+
+    fn describe_connections(&self, step: &StepRecord) -> Option<Text> {
+        let Comparison { program, logged, node, .. } = self;
+        if let Some(peer) = logged.disconnected
+            && step.disconnected_peer(program) != Some(peer)
+        {
+            let peer = program.show_node(peer);
+            return Some(format!("{node} does not get `disconnected` about {peer} here").into());
+        }
+        let unread = step.delivered.iter().find_map(|it| program.message_on_wire(&it.fact))?;
+        let fact = self.show_fact(&unread);
+        let sentence = format!("{node} does not read the connection on which {fact} travels");
+        step.written_deliveries(program).is_empty().then(|| sentence.into())
     }
 
     fn describe_wrong_messages(&self, step: &StepRecord) -> Vec<Text> {
@@ -121,7 +140,7 @@ impl Comparison<'_> {
                     .and(", but does not send ")
                     .and(self.list_messages(unsent))
                     .and("; it sends ")
-                    .and(self.list_messages(&step.sent)),
+                    .and(self.list_messages(&step.written_sends(self.program))),
             );
         }
         if !unlogged.is_empty() {
@@ -208,7 +227,8 @@ impl Comparison<'_> {
     }
 
     fn show_fact(&self, fact: &Fact) -> String {
-        self.program.show_fact(self.logged.node, fact)
+        let message = self.program.message_on_wire(fact);
+        self.program.show_fact(self.logged.node, message.as_ref().unwrap_or(fact))
     }
 
     fn list_facts<'f>(&self, facts: impl IntoIterator<Item = &'f Fact>) -> Text {

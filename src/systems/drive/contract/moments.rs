@@ -23,7 +23,7 @@ use crate::failure::Abort;
 use dedalus::diagnostic::Diagnostic;
 use dedalus::graph::reachable;
 use dedalus::program::{
-    DeliveryOrder, FaultKind, Program, Property, PropertyKind, RelationId, RelationKind, Rule,
+    ConnectionPart, FaultKind, Program, Property, PropertyKind, RelationId, RelationKind, Rule,
     RuleKind, When,
 };
 use std::collections::BTreeSet;
@@ -40,7 +40,7 @@ pub(super) fn check_property(
     let cone = origins.cone([property.relation]);
     let rules = Vec::from_iter(cone.iter().flat_map(|&relation| origins.definitions(relation)));
 
-    let is_ordered = program.order != DeliveryOrder::Any;
+    let is_ordered = program.has_ordered_channels();
     let notices_crash =
         faults.contains(&FaultKind::Crash) && (property.kind.is_eventual() || is_ordered);
     let negated = origins.cone(rules.iter().flat_map(|rule| rule.nonmonotonic_reads()));
@@ -218,9 +218,13 @@ pub(super) fn check_snapshots(origins: &Origins<'_>, property: &Property) -> Res
 
 /// Whether a rule of the protocol writes or sends anything.
 fn has_effect(program: &Program, rule: &Rule) -> bool {
+    if program.connection_part(rule.head.relation) == Some(ConnectionPart::Outbox) {
+        return true;
+    }
     super::is_of_protocol(program, rule)
         && rule.kind != RuleKind::Deductive
         && !rule.is_exact_persistence()
+        && !program.implements_connections(rule)
 }
 
 impl Origins<'_> {

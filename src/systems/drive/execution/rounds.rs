@@ -35,7 +35,7 @@ pub(super) struct Observation {
     unmet: Option<Rc<Failure>>,
     /// `None` if confluence is no goal.
     outcome: Option<Rc<Outcome>>,
-    /// The `must` steps that are possible.
+    /// The `must` steps that are possible, and the ends of connections that have to be noticed.
     obligations: Vec<(NodeId, DrivenTrigger)>,
     has_messages: bool,
 }
@@ -69,6 +69,8 @@ impl Execution<'_> {
                 .offers(node)
                 .filter(|&(rule, _)| self.program.environment.inputs[rule].is_fair);
             obligations.extend(fair.map(|(_, offer)| (node, offer.clone())));
+            let notices = self.network.connections.notices(node);
+            obligations.extend(notices.into_iter().map(|notice| (node, notice)));
         }
         obligations
     }
@@ -212,7 +214,7 @@ impl Execution<'_> {
         Ok(())
     }
 
-    /// Delivers messages in rounds of their own, until none is left.
+    /// Delivers messages in rounds of their own, until none can arrive.
     fn deliver_all(&mut self) -> Result<(), Stop> {
         self.take_idle_steps()?;
         let mut boundaries = vec![self.steps.len()];
@@ -220,14 +222,14 @@ impl Execution<'_> {
             .max_rounds
             .saturating_mul(MESSAGES_PER_ROUND)
             .saturating_add(self.copies_in_flight());
-        while !self.network.messages.envelopes().is_empty() {
+        while self.network.deliverable().next().is_some() {
             let count = self.copies_in_flight();
             if boundaries.len() > self.max_rounds || count > allowed {
                 return self.judge_restless(&boundaries);
             }
             allowed -= count;
             for _ in 0..count {
-                let oldest = &self.network.messages.envelopes()[0];
+                let Some(oldest) = self.network.deliverable().next() else { break };
                 self.take(oldest.to, oldest.message.trigger())?;
             }
             self.take_idle_steps()?;

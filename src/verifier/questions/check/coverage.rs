@@ -362,6 +362,10 @@ fn missing_faults(program: &Program) -> Option<(FaultLimits, String)> {
     let has_durable = program.durable.iter().any(|&relation| !program.is_helper(relation));
     let mut faults = program.faults.clone();
     let mut options = Vec::new();
+    if faults.disconnects == 0 && program.connections().is_some() {
+        faults.disconnects = 1;
+        options.push("--disconnects 1");
+    }
     if faults.restarts == 0 && (has_durable || program.environment.restarted.is_some()) {
         faults.restarts = 1;
         options.push("--restarts 1");
@@ -378,6 +382,9 @@ fn missing_faults(program: &Program) -> Option<(FaultLimits, String)> {
 fn network_faults(program: &Program) -> Vec<(FaultLimits, String)> {
     let faults = &program.faults;
     let mut more = Vec::new();
+    if program.connections().is_some() {
+        return more;
+    }
     if faults.omissions == 0 {
         more.push((FaultLimits { omissions: 1, ..faults.clone() }, "--omissions 1".into()));
     }

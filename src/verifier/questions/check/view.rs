@@ -216,7 +216,7 @@ fn rows(case: &CheckCase<'_>) -> AnswerRows {
 
 /// Returns whether [`view::environment`] already shows a restriction.
 fn has_own_row(restriction: &Restriction) -> bool {
-    use Restriction::{Assumed, Drift, Shorter, SortedSends, Timely};
+    use Restriction::{Assumed, Connections, Drift, Shorter, SortedSends, Timely};
     matches!(
         restriction,
         Assumed(
@@ -226,6 +226,7 @@ fn has_own_row(restriction: &Restriction) -> bool {
                 | ProofAssumption::InputLimit(_)
         ) | SortedSends(_)
             | Shorter(..)
+            | Connections
             | Drift(_)
             | Timely
     )

@@ -240,12 +240,13 @@ impl<'a> ProveCase<'a> {
 
 /// Returns the names of the faults that a proof covers.
 pub(crate) fn covered_faults(coverage: FaultCoverage) -> Vec<&'static str> {
-    let FaultCoverage { omissions, crashes, duplications, restarts } = coverage;
+    let FaultCoverage { omissions, crashes, duplications, restarts, disconnects } = coverage;
     let faults = [
         (omissions, "omissions"),
         (crashes, "crashes"),
         (duplications, "duplications"),
         (restarts, "restarts"),
+        (disconnects, "disconnects"),
     ];
     faults.into_iter().filter(|&(is_covered, _)| is_covered).map(|(_, name)| name).collect()
 }

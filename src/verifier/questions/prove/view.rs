@@ -79,16 +79,21 @@ fn proved(proof: &ProveCase<'_>) -> String {
 }
 
 /// Names the faults that the program reads, but that the question has left out.
-fn excluded_faults(proof: &ProveCase<'_>) -> &'static str {
+fn excluded_faults(proof: &ProveCase<'_>) -> String {
     let (environment, faults) = (&proof.program.environment, &proof.program.faults);
-    let lacks_crashes = environment.crashed.is_some() && faults.crashes == 0;
+    let has_connections = environment.connections.is_some();
+    let lacks_crashes = (environment.crashed.is_some() || has_connections) && faults.crashes == 0;
     let lacks_restarts = environment.restarted.is_some() && faults.restarts == 0;
-    match (lacks_crashes, lacks_restarts) {
-        (true, true) => ", if no node crashes or restarts",
-        (true, false) => ", if no node crashes",
-        (false, true) => ", if no node restarts",
-        (false, false) => "",
-    }
+    let of_nodes = match (lacks_crashes, lacks_restarts) {
+        (true, true) => Some("no node crashes or restarts"),
+        (true, false) => Some("no node crashes"),
+        (false, true) => Some("no node restarts"),
+        (false, false) => None,
+    };
+    let of_connections =
+        (has_connections && faults.disconnects == 0).then_some("no connection breaks");
+    let excluded = Vec::from_iter(of_connections.into_iter().chain(of_nodes));
+    if excluded.is_empty() { String::new() } else { format!(", if {}", excluded.join(" and ")) }
 }
 
 /// Says what goes wrong, and on which instance.

@@ -132,7 +132,7 @@ impl ReplayAnswer {
                 recorded.fact = Some(fact);
             }
             // In an edited file, the runs may first differ in something that does not matter.
-            subject.decision = Decision::between(&a.schedule, &b.schedule);
+            subject.decision = Decision::between(program, &a.schedule, &b.schedule);
             if subject.describe_decision().map(|decision| decision.choices) != self.choices {
                 subject.decision = None;
             }

@@ -188,10 +188,10 @@ fn define_each_constant_once(model: &Model, items: &mut Vec<PlainItem>) {
             continue;
         };
         constants.retain(|(name, _)| defined.insert(name.text.clone()));
-        for (name, term) in constants {
+        for (name, expr) in constants {
             let value = value_of(&name.text.clone().into());
-            if value_of(&term.kind) != value {
-                term.kind = value;
+            if model.definitions.evaluate(expr).as_ref() != Some(&value) {
+                *expr = value.expr(expr.span);
             }
         }
     }
@@ -199,7 +199,7 @@ fn define_each_constant_once(model: &Model, items: &mut Vec<PlainItem>) {
     // The command line can also set a constant of a ready-made file.
     let options = model.definitions.overrides.iter().filter_map(|option| option.split_once('='));
     for (name, _) in options.filter(|(name, _)| !defined.contains(*name)) {
-        let value = Term { kind: value_of(&name.to_string().into()), span: NOWHERE };
+        let value = value_of(&name.to_string().into()).expr(NOWHERE);
         let declaration =
             Declaration::Const(vec![(Name { text: name.to_string(), span: NOWHERE }, value)]);
         items.push(Item::new(ItemKind::Declaration(declaration), NOWHERE).into());

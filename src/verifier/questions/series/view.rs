@@ -60,7 +60,7 @@ impl Counterexample {
     /// empty for any other counterexample.
     pub fn race(&self) -> String {
         match &self.runs {
-            CounterexampleRuns::Divergence(pair) if self.runs.faulty_runs() == 0 => {
+            CounterexampleRuns::Divergence(pair) if self.runs.faulty_runs(&self.program) == 0 => {
                 format!(": {}", runs::dependence(&self.program, Some(pair)))
             }
             _ => String::new(),

@@ -220,7 +220,8 @@ impl FaultTable {
         for counterexample in decided.counterexamples().into_iter().map(Arc::new) {
             let goal = self.own_goal(counterexample.goal, decided);
             for other in 0..self.columns.len() {
-                if other == column || counterexample.runs.faulty_runs() == 0 {
+                if other == column || counterexample.runs.faulty_runs(&counterexample.program) == 0
+                {
                     self.set(other, goal, FaultCell::Fails(counterexample.clone()));
                 }
             }

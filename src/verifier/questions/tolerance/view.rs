@@ -94,7 +94,7 @@ pub fn failures(table: &FaultTable) -> Vec<(&FaultColumn, &Counterexample)> {
     let mut failures = Vec::new();
     for column in &table.columns {
         for failure in column.cells.iter().filter_map(|cell| cell.counterexample()) {
-            if column.kind.is_none() || failure.runs.faulty_runs() > 0 {
+            if column.kind.is_none() || failure.runs.faulty_runs(&failure.program) > 0 {
                 failures.push((column, failure));
             }
         }
@@ -190,6 +190,10 @@ fn describe(failure: &Counterexample) -> String {
     for step in failure.runs.schedules().iter().flat_map(|run| run.steps()) {
         let node = program.show_node(step.node);
         let message = |to| format!("a message from {node} to {}", program.show_node(to));
+        if let Some(offer) = step.input.as_ref().filter(|_| step.disconnects(program)) {
+            let peer = program.show_value(offer.values[0]);
+            faults.push(format!("the connection between {node} and {peer} breaks"));
+        }
         faults.extend(step.faults.iter().map(|fault| match fault {
             Fault::Omission(to, _) => format!("{} is lost", message(*to)),
             Fault::Duplication(to, _) => format!("{} arrives twice", message(*to)),
@@ -224,7 +228,7 @@ fn next_steps(case: &ToleranceCase<'_>) -> Vec<String> {
             }
             let needs_disk =
                 |(column, _): &(&FaultColumn, _)| column.kind == Some(FaultKind::Restart);
-            if failures(case.table).iter().any(needs_disk) {
+            if program.connections().is_none() && failures(case.table).iter().any(needs_disk) {
                 let step = "`watershed coordinate --restarts 1` says whether `durable` state helps";
                 steps.push(step.to_string());
             }

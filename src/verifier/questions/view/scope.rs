@@ -7,6 +7,7 @@
 use super::{relation_names, unvaried};
 use crate::view::labeled;
 use classifier::faultless::is_faultless_in_all_instances;
+use dedalus::program::connections::ConnectionEnd;
 use dedalus::program::{Premise, Program, RelationId, Value};
 use dedalus::source::{SourceMap, Span};
 use itertools::Itertools;
@@ -104,9 +105,35 @@ pub fn highlights(program: &Program, restrictions: &BTreeSet<Restriction>) -> Ve
         let names: Vec<String> = program.premises.fixed.iter().map(name).collect();
         phrases.push(format!("{} as given", conjoined(&names, usize::MAX)));
     }
+    if restrictions.contains(&Restriction::Connections)
+        && let Some(connections) = program.connections()
+    {
+        phrases.extend(connections.are_exclusive.then(|| "exclusive connections".to_string()));
+        phrases.extend(awaiting_timers(program, |&id| program.quote_relation(id)));
+    }
     phrases.extend(about_sizes(program, restrictions));
     phrases.extend(about_unknowns(restrictions));
     phrases
+}
+
+/// Describes the connections of a program, and the timers that await an answer on one.
+pub(crate) fn connections(program: &Program) -> String {
+    let Some(connections) = program.connections() else { return String::new() };
+    let name = |end: &ConnectionEnd| match *end {
+        ConnectionEnd::Node(node) => program.show_value(node),
+        ConnectionEnd::Role(role) => program.relation(role).name.clone(),
+    };
+    let keyword = if connections.are_exclusive { "exclusive connection" } else { "connection" };
+    let declare = |[a, b]: &[ConnectionEnd; 2]| format!("{keyword} {}, {}", name(a), name(b));
+    let timers = awaiting_timers(program, |&id| program.relation(id).name.clone());
+    connections.ends.iter().map(declare).chain(timers).join("; ")
+}
+
+/// Says which timers await an answer, if any do.
+fn awaiting_timers(program: &Program, name: impl Fn(&RelationId) -> String) -> Option<String> {
+    let names = Vec::from_iter(program.connections()?.awaiting_timers.iter().map(name));
+    let verb = if names.len() == 1 { "awaits its answer" } else { "await their answers" };
+    (!names.is_empty()).then(|| format!("{} {verb}", conjoined(&names, usize::MAX)))
 }
 
 /// Returns phrases for the roles that grow together, and for the numbers that do not grow with the
@@ -115,8 +142,12 @@ fn about_sizes(program: &Program, restrictions: &BTreeSet<Restriction>) -> Vec<S
     let mut phrases = Vec::new();
     for restriction in restrictions {
         if let Restriction::RoleSize { index, is_shared: true } = *restriction {
-            let name = |&id: &RelationId| program.quote_relation(id);
-            let names: Vec<String> = program.premises.sizes[index].roles.iter().map(name).collect();
+            let size = &program.premises.sizes[index];
+            if !size.is_equal() {
+                phrases.push(conjoined(&size.show_sizes(program), usize::MAX));
+                continue;
+            }
+            let names = Vec::from_iter(size.roles.iter().map(|&id| program.quote_relation(id)));
             phrases.push(format!("equally many {}", conjoined(&names, usize::MAX)));
         }
     }
@@ -224,9 +255,13 @@ fn describe(program: &Program, sources: &SourceMap, restriction: &Restriction) -
         Restriction::Assumed(assumption) => describe_assumption(program, sources, assumption),
         Restriction::SortedSends(index) => {
             let sorted = &program.delivery.sorted_sends[*index];
-            format!("fifo {} by {}", relation_names(program, &sorted.relations()), sorted.name)
+            format!(
+                "fifo {} by {}",
+                relation_names(program, &sorted.relations(program)),
+                sorted.name
+            )
         }
-
+        Restriction::Connections => connections(program),
         Restriction::Shorter(short, long) => {
             format!("timer {} < {}", program.relation(*short).name, program.relation(*long).name)
         }
@@ -252,7 +287,10 @@ fn describe(program: &Program, sources: &SourceMap, restriction: &Restriction) -
             let names: Vec<&str> =
                 size.roles.iter().map(|&id| program.relation(id).name.as_str()).collect();
             let roles = conjoined(&names, usize::MAX);
-            if *is_shared {
+            if !size.is_equal() {
+                let sizes = conjoined(&size.show_sizes(program), usize::MAX).replace('`', "");
+                format!("there are {sizes}, for any {}", size.constant)
+            } else if *is_shared {
                 format!("the roles {roles} have the same size, which is {}", size.constant)
             } else {
                 format!("{} is the size of the role {roles}", size.constant)

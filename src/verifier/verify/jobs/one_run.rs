@@ -63,6 +63,9 @@ fn supports(feature: Feature) -> bool {
         Choice | Inputs | Crashes | SeenCrashes => false,
         // A run may have no timely continuation.
         Timely => false,
+        // Without these faults, connections are rules and ordered channels.
+        Connections => true,
+        Disconnects | CrashNotices => false,
     }
 }
 

@@ -52,6 +52,7 @@ pub(super) fn supports(feature: Feature) -> bool {
         Serial | Fifo | Drift | Omissions | Crashes | Restarts | Duplications => true,
         Outcome | Choice | LocalNever | GlobalNever | Finally | Lattices => true,
         Timers | Timely | Inputs | Must | History | SeenCrashes | Reachable => true,
+        Connections | Disconnects | CrashNotices => true,
     }
 }
 

@@ -28,6 +28,7 @@ pub(super) fn supports(feature: Feature) -> bool {
         Timers | Timely | Inputs | Must | History | SeenCrashes | Reachable => true,
         // We do not test whether the loops for outcomes add to the history.
         Outcome | Choice => false,
+        Connections | Disconnects | CrashNotices => true,
     }
 }
 

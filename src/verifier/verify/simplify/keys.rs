@@ -96,6 +96,8 @@ pub(crate) fn supports(feature: Feature) -> bool {
         Choice | Reachable => true,
         // One key can keep the system busy, and so decide when the timers of another fire.
         Timely => false,
+        // All keys share the connections.
+        Connections | Disconnects | CrashNotices => false,
     }
 }
 

@@ -38,6 +38,7 @@ pub(super) fn supports(feature: Feature) -> bool {
         Timers | Timely | Inputs | Must | History | Reachable => true,
         // A rule that reads `crashed` can tell a crashed node from one that waits.
         SeenCrashes => false,
+        Connections | Disconnects | CrashNotices => false,
     }
 }
 

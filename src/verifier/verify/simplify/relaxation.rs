@@ -53,6 +53,8 @@ pub(super) fn supports(feature: Feature) -> bool {
         // Rounds can also take the steps that `must` rules ask for. If such a rule is left out, its
         // steps become idle.
         Must => true,
+        // Their rules rely on `serial` and on their own order.
+        Connections | Disconnects | CrashNotices => false,
     }
 }
 

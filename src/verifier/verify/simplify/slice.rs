@@ -50,6 +50,7 @@ pub(super) fn supports(feature: Feature) -> bool {
         Durations => true,
         // History rules are observer rules, and the `delete` rules of a timer remain with it.
         Timers | Timely | Inputs | Must | History | SeenCrashes | Reachable => true,
+        Connections | Disconnects | CrashNotices => false,
     }
 }
 

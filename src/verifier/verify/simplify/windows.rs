@@ -61,6 +61,8 @@ pub(super) fn expiry_supports(feature: Feature) -> bool {
         Lattices => true,
         // Whether the system is quiet depends on all that nodes carry.
         Timely => false,
+        // The rules show all that can arrive, including the notices of a crash.
+        Connections | Disconnects | CrashNotices => true,
     }
 }
 
@@ -80,6 +82,9 @@ pub(super) fn postponement_supports(feature: Feature) -> bool {
         Timely => false,
         // Only the liveness search postpones messages.
         Drift | Durations => false,
+        Connections | Disconnects => true,
+        // The steps do not show that a crash sends notices.
+        CrashNotices => false,
     }
 }
 

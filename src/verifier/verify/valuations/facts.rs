@@ -75,7 +75,7 @@ fn ignores_unread_relations(feature: Feature) -> bool {
         // Any rule can keep the system busy.
         Timely => false,
         // Any message takes up a step, and so does any `must` rule.
-        Serial | Must => false,
+        Serial | Must | Connections | Disconnects | CrashNotices => false,
         // A message can pass an order on from one message to another, and a timer can hold up a
         // longer one.
         Causal | SortedSends | Durations => false,

@@ -58,6 +58,15 @@ pub enum DrivenTrigger {
     },
     /// The node restarts.
     Restart,
+    /// Its newest connection to this peer breaks, and it is the first to notice.
+    Disconnect(String),
+    /// It notices the end of a connection that its peer has given up.
+    Notice {
+        /// The name of the other end.
+        peer: String,
+        /// The number of the connection.
+        connection: u32,
+    },
 }
 
 /// The faults of a step. A message is named by its addressee, and by its index among those that the

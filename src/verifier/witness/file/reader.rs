@@ -6,7 +6,7 @@
 use super::driven::DrivenRuns;
 use super::{ClaimedWitness, WitnessClaims};
 use dedalus::diagnostic::{Code, Diagnostic, SpanLabel, codes};
-use dedalus::program::{DeliveryOrder, LocatedFact, NodeId, Program, Property, PropertyKind};
+use dedalus::program::{LocatedFact, NodeId, Program, Property, PropertyKind};
 use dedalus::schedule::{Delivered, Schedule, ScheduledStep, parse};
 use dedalus::source::{FileId, SourceMap, Span};
 use serde::Deserialize;
@@ -327,7 +327,7 @@ impl<'a> Reader<'a> {
     /// Reads the senders of the deliveries of a step. Without ordered channels, they are ignored.
     fn senders(&mut self, raw: &RawStep<'a>) -> Option<Vec<Sender>> {
         let from = match &raw.from {
-            Some(from) if self.program.order != DeliveryOrder::Any => from,
+            Some(from) if self.program.has_ordered_channels() => from,
             _ => return Some(vec![None; raw.deliver.len()]),
         };
         if from.len() != raw.deliver.len() {

@@ -18,8 +18,15 @@ pub struct FaultLimitsObject {
     pub restarts: u32,
     /// The maximum number of duplications.
     pub duplications: u32,
+    /// The maximum number of disconnects. Left out if it is 0.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub disconnects: u32,
     /// The nodes whose steps can have faults. `null` if all can.
     pub faulty: Option<Vec<String>>,
+}
+
+fn is_zero(count: &u32) -> bool {
+    *count == 0
 }
 
 impl FaultLimitsObject {
@@ -28,10 +35,11 @@ impl FaultLimitsObject {
         if !program.faults.allow_any() {
             return None;
         }
-        let FaultLimits { omissions, crashes, restarts, duplications, ref nodes, .. } =
-            program.faults;
+        let FaultLimits {
+            omissions, crashes, restarts, duplications, disconnects, ref nodes, ..
+        } = program.faults;
         let faulty = nodes.as_ref().map(|nodes| program.show_nodes(nodes));
-        Some(FaultLimitsObject { omissions, crashes, restarts, duplications, faulty })
+        Some(FaultLimitsObject { omissions, crashes, restarts, duplications, disconnects, faulty })
     }
 }
 
@@ -78,12 +86,12 @@ impl WitnessRestrictions {
 
     /// Returns the limits on the faults of the runs. A file that states none allows none.
     pub fn faults(&self, program: &Program) -> FaultLimits {
-        let FaultLimitsObject { omissions, crashes, restarts, duplications, faulty } =
+        let FaultLimitsObject { omissions, crashes, restarts, duplications, disconnects, faulty } =
             self.faults.clone().unwrap_or_default();
         let nodes = faulty.map(|names| {
             program.node_ids().filter(|&node| names.contains(&program.show_node(node))).collect()
         });
-        FaultLimits { omissions, crashes, restarts, duplications, nodes }
+        FaultLimits { omissions, crashes, restarts, duplications, disconnects, nodes }
     }
 
     /// Replaces the restrictions of `program`, except for the order of deliveries.

@@ -20,7 +20,7 @@ fn draw(source: &str, schedules: &[&str], contested: Option<&str>, width: usize)
     });
     let mut subject = TraceSubject::new(&p, &sources, Vec::from_iter(recorded));
     if let [a, b] = &runs[..] {
-        subject.decision = Decision::between(&a.schedule(), &b.schedule());
+        subject.decision = Decision::between(&p, &a.schedule(), &b.schedule());
     }
     let trace = subject.trace(ShownSteps::Relevant);
     render::trace::text(&trace, Style { width, color: false }).concat()

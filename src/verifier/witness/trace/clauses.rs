@@ -73,6 +73,7 @@ impl<'a> Clauses<'a> {
         let mut arriving = heads_of_kind(RuleKind::Async);
         arriving.extend(program.environment.inputs.iter().map(|rule| rule.relation));
         arriving.extend(program.environment.restarted);
+        arriving.extend(program.connections().and_then(|it| it.disconnected));
         arriving.extend(
             program.relation_ids().filter(|&id| program.relation(id).kind == RelationKind::Event),
         );
@@ -100,6 +101,9 @@ impl<'a> Clauses<'a> {
         let program = self.program;
         for (index, rule) in program.rules_and_observers().enumerate() {
             let head = rule.head.relation;
+            if program.implements_connections(rule) {
+                continue;
+            }
             if let Some(input) = program.input_rule(head) {
                 let mut offer = Clause::local(program, rule);
                 offer.target = program.environment.inputs[input].relation;
@@ -138,7 +142,9 @@ impl<'a> Clauses<'a> {
             !self.is_stored(clause.target) && clause.needs(events)
         };
         self.events = self.closure(&self.arriving - &self.stored, &is_triggered);
-        let changing = self.with_views(&self.stored | &self.arriving);
+        let mut sources = &self.stored | &self.arriving;
+        sources.extend(self.program.connections().and_then(|it| it.connected));
+        let changing = self.with_views(sources);
         self.varying = &changing - &self.events;
     }
 
@@ -321,6 +327,11 @@ impl<'a> Clauses<'a> {
     /// Whether a fact is the event that a node gets in its first step after a restart.
     pub(crate) fn is_recovery(&self, fact: &Fact) -> bool {
         self.program.environment.restarted == Some(fact.relation)
+    }
+
+    /// Whether a fact is the built-in event with which a node learns that a connection has ended.
+    pub(crate) fn is_disconnection(&self, fact: &Fact) -> bool {
+        self.program.connections().is_some_and(|it| it.disconnected == Some(fact.relation))
     }
 
     pub(super) fn is_constant(&self, relation: RelationId) -> bool {

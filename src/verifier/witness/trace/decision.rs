@@ -6,7 +6,7 @@ use super::facts::{Located, matching};
 use super::steps::{Run, Step};
 use super::words::distinct;
 use crate::decision::{Decision, DecisionKind};
-use dedalus::program::{Fact, Fault, Program};
+use dedalus::program::{ConnectionPart, Fact, Fault, Program};
 use itertools::Itertools;
 use semantics::StepRecord;
 
@@ -21,8 +21,7 @@ impl Decision {
             DecisionKind::Batch => format!("whether messages reach {node} in the same step"),
             DecisionKind::Loop => "which steps repeat forever".to_string(),
             DecisionKind::Fault => {
-                let has_faults =
-                    |run: &&[StepRecord]| run.iter().any(|step| !step.faults.is_empty());
+                let has_faults = |run: &&[StepRecord]| run.iter().any(StepRecord::has_faults);
                 let further = if runs.iter().all(has_faults) { "one more fault: " } else { "" };
                 format!("{further}{}", fault_question(program, a, b))
             }
@@ -38,7 +37,15 @@ fn fault_question(program: &Program, a: &StepRecord, b: &StepRecord) -> String {
         Some(Fault::Duplication(to, _)) => format!("whether {} is duplicated", message(*to)),
         Some(Fault::Restart) => format!("whether {node} restarts"),
         Some(Fault::Crash(_)) => format!("whether {node} crashes"),
-        None => format!("a fault at {node}"),
+        None => {
+            match [a, b].iter().find(|step| step.disconnects).and_then(|it| it.input.as_ref()) {
+                Some(offer) => {
+                    let peer = program.show_value(offer.values[0]);
+                    format!("whether the connection between {node} and {peer} breaks")
+                }
+                None => format!("a fault at {node}"),
+            }
+        }
     }
 }
 
@@ -51,11 +58,16 @@ fn order_question(program: &Program, a: &StepRecord, b: &StepRecord) -> String {
     let event = |step: &StepRecord| {
         let input = step.input.as_ref().map(|offer| program.input_of(offer).relation);
         let relation = input.or(step.delivered.first().map(|delivered| delivered.fact.relation))?;
-        Some(&program.relation(relation).name)
+        Some(match program.connection_part(relation) {
+            None => &program.relation(relation).name,
+            Some(ConnectionPart::Wire) => program.source_name(relation),
+            Some(ConnectionPart::Receipt) => return None,
+            Some(_) => "disconnected",
+        })
     };
     // A fault moves with its step, and may be all that matters about it.
     for (step, other) in [(a, b), (b, a)] {
-        if !step.faults.is_empty()
+        if step.has_faults()
             && let Some(event) = event(other)
         {
             return format!("whether {node} handles `{event}` before or after a step with a fault");
@@ -118,6 +130,9 @@ fn events(clauses: &Clauses<'_>, run: &Run<'_>, step: &Step<'_>) -> String {
         let word = if step.takes_obligation(clauses.program) { "must" } else { "input" };
         return format!("{word} {}", clauses.show_fact(&step.triggers[step.received.len()]));
     }
+    if let Some(ending) = step.endings.first() {
+        return format!("the end of {}", ending.name(clauses.program));
+    }
     if step.received.is_empty() {
         return format!("a step without messages{}", clauses.on_triggers(&step.triggers));
     }
@@ -136,12 +151,14 @@ fn fault(clauses: &Clauses<'_>, run: &Run<'_>, step: &Step<'_>, rival: &Step<'_>
         (triggers, _) => format!("its step{}", clauses.on_triggers(triggers)),
     };
     match extra_fault(step.record, rival.record) {
+        None if step.record.disconnects && !rival.record.disconnects => "a disconnect".to_string(),
         None if run.steps.iter().any(Step::has_fault) => "not that fault".to_string(),
         None => match extra_fault(rival.record, step.record) {
             Some(Fault::Omission(..)) => "no loss",
             Some(Fault::Duplication(..)) => "no duplicate",
             Some(Fault::Restart) => "no restart",
-            Some(Fault::Crash(_)) | None => "no crash",
+            Some(Fault::Crash(_)) => "no crash",
+            None => "no disconnect",
         }
         .to_string(),
         Some(Fault::Omission(..)) => format!("{messages} {verb} lost"),

@@ -175,7 +175,10 @@ pub(super) fn explain(explanation: &mut Explanation<'_>, claim: &Claim) {
 }
 
 fn fault_count(run: &Run<'_>) -> usize {
-    run.steps.iter().map(|step| step.record.faults.len()).sum()
+    run.steps
+        .iter()
+        .map(|step| step.record.faults.len() + usize::from(step.record.disconnects))
+        .sum()
 }
 
 /// Returns the most direct reason why a run ends with a stored fact.

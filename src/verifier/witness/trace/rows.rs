@@ -243,6 +243,8 @@ impl<'w> TraceWriter<'w> {
         for (index, input) in inputs.iter().enumerate() {
             let text = if clauses.is_recovery(input) {
                 "recovers".to_string()
+            } else if clauses.is_disconnection(input) {
+                clauses.show_fact(input)
             } else if index == 0 && step.takes_obligation(clauses.program) {
                 format!("must {}", clauses.show_fact(input))
             } else {

@@ -186,6 +186,7 @@ fn relevant_steps(
             false
         } else if can_abridge {
             step.has_fault()
+                || step.loses_arrivals()
                 || step.changes().any(|fact| read.contains(&fact.relation))
                 || step.triggers.iter().any(|fact| inputs.contains(&fact.relation))
         } else {

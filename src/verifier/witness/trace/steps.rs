@@ -6,6 +6,7 @@
 
 use super::RecordedRun;
 use super::clauses::{Clause, Clauses};
+use super::connections::{self, ConnectionTracker, Ending};
 use super::facts::{Facts, Located};
 use super::preference::last_preferring;
 use super::support::Scope;
@@ -59,6 +60,10 @@ pub(crate) struct Step<'a> {
     pub cancelled_timers: Vec<Fact>,
     /// The timers that a restart erases.
     pub erased_timers: Vec<Fact>,
+    /// The connections that it stops reading.
+    pub endings: Vec<Ending>,
+    /// The offer that it takes, if a written rule has made it.
+    input: Option<&'a Fact>,
     /// A cache for [`Run::scope`].
     facts: OnceCell<Facts>,
 }
@@ -92,6 +97,8 @@ impl<'a> Step<'a> {
             timers,
             cancelled_timers,
             erased_timers,
+            endings: Vec::new(),
+            input: written_input(program, record),
             facts: OnceCell::new(),
         }
     }
@@ -111,7 +118,8 @@ impl<'a> Step<'a> {
     }
 
     pub(super) fn has_effect(&self) -> bool {
-        self.changes_state() || !self.sent.is_empty() || !self.record.cancelled.is_empty()
+        let stops_timer = !self.cancelled_timers.is_empty() || !self.erased_timers.is_empty();
+        self.changes_state() || !self.sent.is_empty() || stops_timer || !self.endings.is_empty()
     }
 
     pub(super) fn is_first_of_node(&self) -> bool {
@@ -120,12 +128,12 @@ impl<'a> Step<'a> {
 
     /// Whether it takes the offer of a `may` or `must` rule.
     pub(super) fn takes_input(&self) -> bool {
-        self.record.input.is_some()
+        self.input.is_some()
     }
 
     /// Whether it takes the offer of a `must` rule.
     pub(crate) fn takes_obligation(&self, program: &Program) -> bool {
-        self.record.input.as_ref().is_some_and(|offer| program.is_obligation(offer.relation))
+        self.input.is_some_and(|offer| program.is_obligation(offer.relation))
     }
 
     /// Iterates over the messages that it sends, including lost ones.
@@ -134,7 +142,12 @@ impl<'a> Step<'a> {
     }
 
     pub(super) fn has_fault(&self) -> bool {
-        !self.record.faults.is_empty()
+        self.record.has_faults()
+    }
+
+    /// Whether messages are lost with a connection that it stops reading.
+    pub(super) fn loses_arrivals(&self) -> bool {
+        self.endings.iter().any(|ending| !ending.lost.is_empty())
     }
 
     pub(super) fn restarts(&self) -> bool {
@@ -189,6 +202,7 @@ pub(crate) struct Run<'a> {
     pub initial: Vec<Facts>,
     /// The facts of all nodes and observers at the moment that the claim is about.
     pub final_facts: Facts,
+    connections: ConnectionTracker,
 }
 
 impl<'a> Run<'a> {
@@ -201,11 +215,13 @@ impl<'a> Run<'a> {
         let mut carried = vec![CarriedFacts::default(); program.nodes.len()];
 
         let mut steps = Vec::new();
+        let mut connections = ConnectionTracker::default();
         let records = recorded.records.iter().zip(received_by_step(recorded.records));
         for (index, (record, copies)) in records.enumerate() {
-            let received = copies.into_iter().map(|copy| Received {
-                message: located(program, record.node, copy.message),
-                sending_step: copy.sending_step,
+            let received = copies.into_iter().filter_map(|copy| {
+                let message = record.as_read(program, copy.message)?;
+                let message = located(program, record.node, &message);
+                Some(Received { message, sending_step: copy.sending_step })
             });
             let before = states[record.node].clone();
             let mut next = carried_state(clauses, record, &mut carried[record.node]);
@@ -214,10 +230,19 @@ impl<'a> Run<'a> {
             }
 
             states[record.node] = next.after.clone();
-            let step = Step::new(clauses, index, record, received.collect(), before, next);
+            let mut step = Step::new(clauses, index, record, received.collect(), before, next);
+            connections.follow(program, &mut step);
             steps.push(Step { in_loop: index >= recorded.stem, ..step });
         }
-        Run { program, recorded, steps, initial, final_facts: final_facts(program, recorded) }
+        let final_facts = final_facts(program, recorded);
+        Run { program, recorded, steps, initial, final_facts, connections }
+    }
+
+    /// Lets the steps from this index on say which of their messages are lost with a connection.
+    pub(super) fn mark_losses_from(&mut self, first: usize) {
+        for (index, message) in self.connections.lost.iter().filter(|(index, _)| *index >= first) {
+            connections::mark_lost(&mut self.steps[*index].sent, message);
+        }
     }
 
     /// Returns the facts that a node has stored after its last step.
@@ -235,7 +260,10 @@ impl<'a> Run<'a> {
     ) -> Step<'r> {
         let mut received = Vec::new();
         for delivered in &record.delivered {
-            let message = located(self.program, record.node, &delivered.fact);
+            let Some(read) = record.as_read(self.program, &delivered.fact) else {
+                continue;
+            };
+            let message = located(self.program, record.node, &read);
             let sender =
                 self.steps.iter().rposition(|step| step.outgoing().any(|sent| *sent == message));
             received.extend(sender.map(|sending_step| Received { message, sending_step }));
@@ -244,7 +272,9 @@ impl<'a> Run<'a> {
         let before = self.last_state(record.node).clone();
         let carried = carried_state(clauses, record, &mut CarriedFacts::default());
         let next = with_rederived(clauses, simulation, record, &before, carried);
-        Step::new(clauses, self.steps.len(), record, received, before, next)
+        let mut step = Step::new(clauses, self.steps.len(), record, received, before, next);
+        self.connections.clone().follow(self.program, &mut step);
+        step
     }
 
     /// Returns what the rules see in the step with this index.
@@ -351,6 +381,10 @@ fn is_erased(clauses: &Clauses<'_>, record: &StepRecord, timer: &Fact) -> bool {
     clauses.cancelling_clause(scope, timer).is_none()
 }
 
+fn written_input<'r>(program: &Program, record: &'r StepRecord) -> Option<&'r Fact> {
+    record.input.as_ref().filter(|offer| !program.serves_connections(offer.relation))
+}
+
 /// Returns the received messages and timers of a step, followed by its inputs.
 fn collect_triggers(
     clauses: &Clauses<'_>,
@@ -360,14 +394,14 @@ fn collect_triggers(
     let program = clauses.program;
     let mut triggers: Vec<Fact> =
         received.iter().map(|received| received.message.clone()).collect();
-    if let Some(offer) = &record.input {
+    if let Some(offer) = written_input(program, record) {
         triggers.push(located(program, record.node, &program.input_of(offer)));
     }
     for fact in &record.derived {
         // An event such as `start()@1` only sets a node up.
         let is_setup = record.step == 1 && fact.values.is_empty();
         let is_input = program.relation(fact.relation).kind == RelationKind::Event && !is_setup;
-        if is_input || clauses.is_recovery(fact) {
+        if is_input || clauses.is_recovery(fact) || clauses.is_disconnection(fact) {
             triggers.push(located(program, record.node, fact));
         }
     }
@@ -379,7 +413,8 @@ fn messages_and_timers(clauses: &Clauses<'_>, record: &StepRecord) -> (Vec<Sent>
     let mut messages = Vec::new();
     let mut timers = Vec::new();
     for sent in &record.sent {
-        let message = located(clauses.program, sent.node, &sent.fact);
+        let Some(fact) = clauses.program.as_written(&sent.fact) else { continue };
+        let message = located(clauses.program, sent.node, &fact);
         if sent.node == record.node && clauses.acts_as_timer(message.relation) {
             timers.push(message);
         } else {

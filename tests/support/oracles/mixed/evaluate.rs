@@ -23,7 +23,7 @@ pub struct Local {
     pub node: Node,
     /// The number of steps so far, counted up to the last event.
     steps: u8,
-    carried: Facts,
+    pub carried: Facts,
     /// What each `once` rule derived in the step before, with the index of the rule.
     due: BTreeSet<(usize, Fact)>,
     /// The facts of sealed and sealing relations in all steps so far. A restart does not lose them.

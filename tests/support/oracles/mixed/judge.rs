@@ -49,6 +49,13 @@ pub fn truth(program: &Program, mut transitions_left: usize) -> Option<Truth> {
     Some(truth)
 }
 
+/// Answers the questions of a program without unknown inputs from the graph of its runs.
+pub fn judge(instance: &Instance, graph: &Graph) -> Truth {
+    let mut truth = Truth::default();
+    Judge { program: instance.program, instance, graph, fires_timers: true }.add_to(&mut truth);
+    truth
+}
+
 /// How a fair run ends.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct Outcome {

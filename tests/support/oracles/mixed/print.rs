@@ -1,8 +1,8 @@
 //! Writes the text and the options of a program that the test checks.
 
 use super::program::{
-    Atom, COLLECTED, Comparison, Comprehension, Fact, Given, HERE, Literal, NOWHERE, Node,
-    OWN_NODE, Program, Property, Relation, Rule, RuleKind, Storage, Term, Value,
+    Atom, Awaits, COLLECTED, Comparison, Comprehension, Fact, Given, HERE, Links, Literal, NOWHERE,
+    Node, OWN_NODE, Program, Property, Relation, Rule, RuleKind, Storage, Term, Value,
 };
 
 const NODES: [&str; 3] = ["n1", "n2", "n3"];
@@ -45,6 +45,7 @@ impl Program {
             items.push("const one = 1, boss = n2".to_string());
         }
         items.extend(self.restrictions().0);
+        items.extend(self.links.iter().flat_map(|links| self.links(links)));
         items.extend(self.timely.then(|| "timely".to_string()));
         items.extend(
             self.least.map(|least| format!("assume ?v >= {}", self.term(&Term::Integer(least)))),
@@ -71,6 +72,7 @@ impl Program {
             ("crashes", self.faults.crashes),
             ("restarts", self.faults.restarts),
             ("duplications", self.faults.duplications),
+            ("disconnects", self.faults.disconnects),
         ];
         options.extend(
             limits
@@ -148,6 +150,17 @@ impl Program {
             add(format!("drift {drift}"), Some(format!("--drift={drift}")));
         }
         (declarations, options)
+    }
+
+    fn links(&self, links: &Links) -> Vec<String> {
+        let kind = if links.are_exclusive { "exclusive " } else { "" };
+        let pairs = links.pairs.iter().map(|&pair| format!("{kind}connection {}", nodes(pair)));
+        let awaits = links.awaits.map(|Awaits { timer, request, condition }| {
+            let atom = |relation: usize| format!("{}(X)", self.relations[relation].name);
+            let condition = condition.map(|it| format!(" while {}", atom(it))).unwrap_or_default();
+            format!("timer {} awaits {}{condition}", atom(timer), atom(request))
+        });
+        pairs.chain(awaits).collect()
     }
 
     fn declarations(&self, relation: &Relation) -> Vec<String> {

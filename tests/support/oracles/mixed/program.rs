@@ -203,6 +203,25 @@ pub struct Faults {
     pub crashes: u8,
     pub restarts: u8,
     pub duplications: u8,
+    pub disconnects: u8,
+}
+
+/// The `connection` declarations of a program, all of whose nodes are serial.
+#[derive(Debug, Clone)]
+pub struct Links {
+    pub pairs: Vec<[Node; 2]>,
+    pub are_exclusive: bool,
+    pub connected: RelationId,
+    pub disconnected: RelationId,
+    pub awaits: Option<Awaits>,
+}
+
+/// `timer t(X) awaits r(X) while c(X);`
+#[derive(Debug, Clone, Copy)]
+pub struct Awaits {
+    pub timer: RelationId,
+    pub request: RelationId,
+    pub condition: Option<RelationId>,
 }
 
 /// Choices of the printer. They do not change the meaning of a program.
@@ -238,6 +257,7 @@ pub struct Program {
     /// The relations of a declaration `fifo … by`, each with its column of that name. They are also
     /// among the `connections`, unless one of those has all relations.
     pub sorted: Vec<(RelationId, usize)>,
+    pub links: Option<Links>,
     /// Timers from the shortest to the longest.
     pub timer_chains: Vec<Vec<RelationId>>,
     pub drift: Option<u8>,

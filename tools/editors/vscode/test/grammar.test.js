@@ -38,7 +38,7 @@ test("each word has its scope", async () => {
     assert.equal(rule[word], `${scope}.dedalus`, word);
   }
   assert.equal(scopes("output seen;").output, "keyword.other.dedalus");
-  for (const line of ["timer retry;", "timely;", "history seen;", "reachable done;", "may 2 put(X) :- item(X);"]) {
+  for (const line of ["connection a, b;", "timer retry;", "timely;", "history seen;", "reachable done;", "may 2 put(X) :- item(X);"]) {
     assert.equal(scopes(line)[line.match(/\w+/)[0]], "keyword.other.dedalus", line);
   }
   assert.equal(scopes("may(X) :- item(X);").may, "entity.name.function.dedalus");

@@ -17,7 +17,7 @@ use watershed::syntax::escape;
 use watershed::{Error, Exit, codes};
 
 /// The options of `check` that a request can have. None of them names a file or raises a limit.
-const ALLOWED_OPTIONS: [&str; 13] = [
+const ALLOWED_OPTIONS: [&str; 14] = [
     "const",
     "nodes",
     "instance",
@@ -31,6 +31,7 @@ const ALLOWED_OPTIONS: [&str; 13] = [
     "crashes",
     "restarts",
     "duplications",
+    "disconnects",
 ];
 
 #[derive(Deserialize)]

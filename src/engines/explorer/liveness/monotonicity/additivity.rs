@@ -34,6 +34,7 @@ pub fn additivity_supports(feature: Feature) -> bool {
         Outcome | Choice | LocalNever | GlobalNever | Reachable | Finally | Lattices => true,
         // History rules can combine arrivals too.
         History => false,
+        Connections | Disconnects | CrashNotices => true,
     }
 }
 

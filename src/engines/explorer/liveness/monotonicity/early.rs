@@ -56,6 +56,7 @@ pub fn early_facts_support(feature: Feature) -> bool {
         Serial | Fifo | SortedSends | Causal | Durations | Drift | Timely => false,
         // A node may stop sending, or the time of a step is recorded.
         Crashes | SeenCrashes | Restarts | History => false,
+        Connections | Disconnects | CrashNotices => false,
     }
 }
 

@@ -49,6 +49,9 @@ pub fn staging_supports(feature: Feature) -> bool {
         GlobalNever | Reachable | History => true,
         // Staging would count as a step.
         Drift => false,
+        Connections | Disconnects => true,
+        // The steps do not show that a crash sends notices.
+        CrashNotices => false,
     }
 }
 

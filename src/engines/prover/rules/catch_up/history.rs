@@ -368,7 +368,7 @@ impl StepTheory<'_> {
     /// The messages of one step have no order.
     fn fifo_law(&self, newer: Described, older: Described) -> Option<Law> {
         let connection =
-            |message: PredicateId| self.context.program.connection(RelationId(message.0));
+            |message: PredicateId| self.context.program.only_channel(RelationId(message.0));
         let shares_connection = connection(newer.id())? == connection(older.id())?;
         plant_bug!(self.omitted, "same connection", shares_connection = true);
         if !shares_connection {

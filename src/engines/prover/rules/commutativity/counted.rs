@@ -130,7 +130,7 @@ impl Attempt<'_, '_, '_> {
     /// Whether all updates travel on the same ordered connection.
     fn share_fifo_connection(&self) -> bool {
         plant_bug!(self.omitted, "fifo", return true);
-        let connection = |&update: &PredicateId| self.program.connection(RelationId(update.0));
+        let connection = |&update: &PredicateId| self.program.only_channel(RelationId(update.0));
         let shared = self.plan.updates.iter().map(connection).all_equal_value();
         shared.is_ok_and(|connection| connection.is_some())
     }

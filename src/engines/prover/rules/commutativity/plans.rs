@@ -43,6 +43,7 @@ fn supports(feature: Feature) -> bool {
         Omissions => false,
         // Observers would have to ignore the crashed nodes.
         Crashes | SeenCrashes => false,
+        Connections | Disconnects | CrashNotices => false,
     }
 }
 

@@ -151,6 +151,8 @@ pub struct Adversary {
     /// The position in a state at which the input log begins.
     input_log_start: usize,
     logs_inputs: bool,
+    /// The rule for disconnects, which are faults and so stay out of the log.
+    disconnect_rule: Option<usize>,
 }
 
 impl Adversary {
@@ -169,7 +171,8 @@ impl Adversary {
         let statuses = vec![NodeStatus { crashed: 0, lead: 0 }; program.nodes.len()];
         let mut initial: Vec<u32> = [cast_slice(&faults), cast_slice(&statuses)].concat();
         let input_limits_start = initial.len();
-        initial.extend(input_rules.iter().map(|rule| rule.limit.unwrap_or(UNLIMITED)));
+        let limit_of = |rule| program.input_limit(rule).unwrap_or(UNLIMITED);
+        initial.extend((0..input_rules.len()).map(limit_of));
 
         Some(Adversary {
             states: SliceInterner::starting_with(&initial),
@@ -180,6 +183,7 @@ impl Adversary {
             input_limits_start,
             input_log_start: initial.len(),
             logs_inputs: program.compares_inputs(),
+            disconnect_rule: input_rules.iter().position(|rule| program.is_disconnect(rule.offer)),
         })
     }
 
@@ -323,7 +327,7 @@ impl Adversary {
         }
         *applications_left -= 1;
 
-        if self.logs_inputs {
+        if self.logs_inputs && self.disconnect_rule != Some(input.rule as usize) {
             let log: &[AddressedFact] = cast_slice(&words[self.input_log_start..]);
             let preceding = log.partition_point(|logged| logged.to <= node);
             let position = self.input_log_start + words_in::<AddressedFact>() * preceding;

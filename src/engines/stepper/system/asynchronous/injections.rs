@@ -8,7 +8,7 @@
 //! **Faults** are part of a step. Omissions and crashes drop some of what the step sends, and
 //! duplications send some of it twice. A restart drops the carried facts and timers that are not
 //! durable, and leaves a `serial` node no choice but its idle step, which can have faults again.
-//! After a crash, the node takes no further step, and messages to it vanish.
+//! After a crash, the node takes no further step, and messages to it vanish. Its peers get a notice.
 
 use super::adversary::{Adversary, InjectedInput, Injections, NO_INJECTIONS};
 use super::layout::{adversary_index, adversary_state};
@@ -194,14 +194,50 @@ impl AsynchronousSystem<'_> {
     #[cold]
     fn list_faulty_variants(&mut self, key: InjectionKey) -> Result<u32, TransitionError> {
         let exposed = self.messages_exposed_to_faults(key.adversary, key.node, key.sent);
+        let base = self.expect_adversary().injections(key.injections);
+        let variants = self.with_faults(key.adversary, key.node, &base, &exposed)?;
         let adversary = self.expect_adversary_mut();
-        let base = adversary.injections(key.injections);
-        let variants = adversary.with_faults(key.adversary, key.node, &base, &exposed)?;
         let numbers: Vec<u32> =
             variants.iter().map(|variant| adversary.intern_injections(variant)).collect();
 
         let caches = &mut self.caches.injections;
         Ok(caches.variants.put(key, caches.variant_lists.intern(&numbers)))
+    }
+
+    /// Returns the result of [`Adversary::with_faults`], without the crashes that would leave a gap
+    /// in a connection.
+    ///
+    /// # Errors
+    /// Fails if that does.
+    pub fn with_faults(
+        &self,
+        adversary_state: u32,
+        node: NodeId,
+        base: &Injections,
+        exposed: &[AddressedFact],
+    ) -> Result<Vec<Injections>, TransitionError> {
+        let adversary = self.expect_adversary();
+        let mut variants = adversary.with_faults(adversary_state, node, base, exposed)?;
+        if self.program.connections().is_some() {
+            let is_ahead = |first: &AddressedFact, second: &AddressedFact| {
+                let [first_fact, second_fact] = [first, second].map(|it| self.steps.fact(it.fact));
+                first.to == second.to
+                    && self.program.is_ahead_on_connection(first_fact, second_fact)
+            };
+            variants.retain(|Injections { lost, .. }| {
+                let mut kept = exposed.iter().filter(|message| !lost.contains(message));
+                !kept.any(|kept| lost.iter().any(|lost| is_ahead(lost, kept)))
+            });
+        }
+        Ok(variants)
+    }
+
+    /// Returns [`Program::crash_notices`](dedalus::program::Program::crash_notices).
+    pub fn crash_notices(&mut self, node: NodeId) -> Vec<AddressedFact> {
+        let notices = self.program.crash_notices(node).into_iter();
+        notices
+            .map(|it| AddressedFact { to: it.node, fact: self.steps.intern_fact(&it.fact) })
+            .collect()
     }
 
     /// Returns the sent facts that can be lost or duplicated: those to other running nodes.
@@ -242,8 +278,10 @@ impl AsynchronousSystem<'_> {
             return effects;
         }
 
+        let injections = self.expect_adversary().injections(key.injections);
+        let mut notices =
+            if injections.crashes { self.crash_notices(key.node) } else { Vec::new() };
         let adversary = self.expect_adversary();
-        let injections = adversary.injections(key.injections);
         let is_down_afterwards = |node| {
             let crashes_now = injections.crashes && node == key.node;
             crashes_now || adversary.has_crashed(key.adversary, node)
@@ -252,13 +290,20 @@ impl AsynchronousSystem<'_> {
         surviving.retain(|message| {
             !injections.lost.contains(message) && !is_down_afterwards(message.to)
         });
+        let is_bare_crash =
+            injections.crashes && injections.input.is_none() && surviving.is_empty();
+        notices.retain(|notice| !is_down_afterwards(notice.to));
+        if !notices.is_empty() {
+            surviving.extend(notices);
+            surviving.sort_unstable();
+        }
 
         let effects = InjectionEffects {
             surviving: self.steps.intern_sent(&surviving),
             duplicated: self.steps.intern_sent(&injections.duplicated),
             restarts: injections.restarts,
             crashes: injections.crashes,
-            is_bare_crash: injections.crashes && injections.input.is_none() && surviving.is_empty(),
+            is_bare_crash,
         };
         self.caches.injections.effects.put(key, effects)
     }

@@ -155,7 +155,8 @@ impl SystemOutcomes for AsynchronousSystem<'_> {
 
         effect.sent.clear();
         for &AddressedFact { to, fact } in self.steps.sent(transition.sent) {
-            let lane_of = |lanes: &Lanes| lanes.lane(node, self.steps.relation_of(fact), fact);
+            let lane_of =
+                |lanes: &Lanes| lanes.lane(self.program, node, self.steps.fact(fact), fact);
             let link = self.traffic.link(to, lane_of);
             effect.sent.push(self.message_numbers.intern(link, fact));
         }

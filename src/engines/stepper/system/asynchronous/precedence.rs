@@ -158,7 +158,9 @@ impl AsynchronousSystem<'_> {
         if !self.program.is_causal(relation) {
             return false;
         }
-        let link = self.traffic.link(to, |lanes: &Lanes| lanes.lane(sender, relation, fact));
+        let link = self.traffic.link(to, |lanes: &Lanes| {
+            lanes.lane(self.program, sender, self.steps.fact(fact), fact)
+        });
         !is_approximate || !self.pumped.contains(&(link, fact))
     }
 

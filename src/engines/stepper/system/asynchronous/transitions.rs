@@ -193,7 +193,8 @@ impl AsynchronousSystem<'_> {
         // An unordered network asks whether a message is *pumped*, so that its count is capped. An
         // ordered one asks for its *lane*, the channel that it joins.
         let is_pumped = |fact| self.pumped.contains(&(unordered_link(addressee), fact));
-        let lane_of = |lanes: &Lanes, fact| lanes.lane(sender, self.steps.relation_of(fact), fact);
+        let lane_of =
+            |lanes: &Lanes, fact| lanes.lane(self.program, sender, self.steps.fact(fact), fact);
         let new_buffer = self.traffic.send(buffer, addressee, &facts, is_pumped, lane_of);
         self.caches.enqueued.put(key, new_buffer)
     }

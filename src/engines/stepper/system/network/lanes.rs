@@ -2,11 +2,12 @@
 //!
 //! A *connection* is a group of relations whose messages keep their order, as declared by
 //! `fifo r, s;`. A *lane* identifies one of the channels that lead to a node, and there is one for
-//! each connection and sender. A message outside of all connections can overtake any other, so each
+//! each connection and sender. Where a program declares `connection`, each that two nodes can open
+//! counts as one. A message outside of all connections can overtake any other, so each
 //! such fact has a lane to itself, whoever sends it.
 
 use crate::eval::store::FactId;
-use dedalus::program::{NodeId, Program, RelationId};
+use dedalus::program::{Fact, NodeId, Program};
 
 /// `connection * node_count + sender`. An unordered fact has a fictitious connection beyond the
 /// real ones, and the sender 0.
@@ -23,24 +24,26 @@ pub(crate) type Link = u32;
 pub struct Lanes {
     node_count: u32,
     connection_count: u32,
-    /// The connection of each relation.
-    connections: Vec<Option<u32>>,
 }
 
 impl Lanes {
     pub(crate) fn new(program: &Program) -> Lanes {
-        let connections: Vec<Option<u32>> =
-            program.relation_ids().map(|relation| program.connection(relation)).collect();
-        let connection_count = connections.iter().flatten().max().map_or(0, |last| last + 1);
-        Lanes { node_count: program.nodes.len() as u32, connection_count, connections }
+        // Only these faults start a connection with a number that no node had before.
+        let last_number = program.faults.disconnects + program.faults.restarts;
+        let last_channel = |relation| {
+            let lanes = if program.has_lanes(relation) { last_number } else { 0 };
+            Some(program.connection(relation)? + lanes)
+        };
+        let last = program.relation_ids().filter_map(last_channel).max();
+        let connection_count = last.map_or(0, |last| last + 1);
+        Lanes { node_count: program.nodes.len() as u32, connection_count }
     }
 
-    /// Returns the lane on which `sender` sends a fact of this relation.
-    pub(crate) fn lane(&self, sender: NodeId, relation: RelationId, fact: FactId) -> Lane {
-        match self.connections.get(relation.index()).copied().flatten() {
-            Some(connection) => connection * self.node_count + sender.0,
-            None => self.unordered_lane(fact),
-        }
+    /// Returns the lane on which `sender` sends a fact, which has this number.
+    pub(crate) fn lane(&self, program: &Program, sender: NodeId, fact: &Fact, id: FactId) -> Lane {
+        let Some(channel) = program.channel(fact) else { return self.unordered_lane(id) };
+        assert!(channel < self.connection_count, "internal error: more connections than faults");
+        channel * self.node_count + sender.0
     }
 
     fn unordered_lane(&self, fact: FactId) -> Lane {

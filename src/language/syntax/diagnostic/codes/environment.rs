@@ -22,6 +22,26 @@ crate::define_codes! {
          wrong: timer x < y, y < x; go(#a)@1; x()@async :- go(); y()@async :- go();\n\
          right: timer x < y; go(#a)@1; x()@async :- go(); y()@async :- go();";
 
+    WRONG_CONNECTION = "E2144", "connections that do not fit the program",
+        "Either all connections of a program are `exclusive` or none. They need the built-in \
+         `restarted()`,\n\
+         and their events `connected` and `disconnected` have two columns: \
+         the peer, and the number of the connection.\n\n\
+         wrong: nodes a, b; connection a, b; ask(#b)@async :- disconnected(b);\n\
+         right: nodes a, b; connection a, b; ask(#b)@async :- disconnected(b, _);";
+
+    WRONG_REQUEST = "E2145", "a timer that cannot await its request",
+        "The request must be a message that can travel on a connection, and that does not merge. \
+         Each variable of the\n\
+         timer must occur in it. Only `@async` rules can give the timer its facts, \
+         and it cannot be compared with\n\
+         another by `<`. To wait for one peer, name it in both: \
+         `timer silence(P) awaits ping(#P);`.\n\n\
+         wrong: nodes a, b; timer t() awaits ask(); go(#a)@1; \
+         ask(#b)@async :- go(); t()@async :- go();\n\
+         right: nodes a, b; connection a, b; timer t() awaits ask(); go(#a)@1; \
+         ask(#b)@async :- go(); t()@async :- go();";
+
     WRONG_HISTORY = "E2106", "a misused history relation",
         "A history relation starts empty. Its rules have no `@`, \
          and read one step of one node, `crashed`, and the\n\

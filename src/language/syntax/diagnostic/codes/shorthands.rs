@@ -62,8 +62,9 @@ crate::define_codes! {
          right: table lock(name -> owner); lock(#a, l, x)@1;";
 
     NO_VALUE = "E1807", "a constant without a value",
-        "The value of a `const` can be the name of another one. \
-         Such a chain must end with a value.\n\
+        "The value of a `const` can be the name of another one, or be computed from integers \
+         and such names.\n\
+         It must not depend on itself, divide by zero, or exceed 64 bits.\n\
          To use `initial_value` beside a ready-made property, declare it yourself.\n\n\
          wrong: const low = high, high = low;\n\
          right: const low = high, high = 3;";

@@ -75,6 +75,17 @@ fn expr() -> impl Strategy<Value = Expr> {
     })
 }
 
+/// Creates the value of a constant or the size of a role.
+fn constant_expr() -> impl Strategy<Value = Expr> {
+    let leaf = || constant().prop_map(|kind| Expr { kind: ExprKind::Term(kind), span: NOWHERE });
+    let operator = prop::sample::select(vec![BinaryOperator::Add, BinaryOperator::Divide]);
+    let computed = (operator, leaf(), leaf()).prop_map(|(operator, left, right)| Expr {
+        kind: ExprKind::Binary(operator, Box::new(left), Box::new(right)),
+        span: NOWHERE,
+    });
+    prop_oneof![leaf(), computed]
+}
+
 fn set_term() -> impl Strategy<Value = Expr> {
     let apply =
         |function, operands| Expr { kind: ExprKind::Apply(function, operands), span: NOWHERE };
@@ -204,7 +215,7 @@ fn item_kind() -> impl Strategy<Value = ItemKind> {
         }),
         1 => (relation(), vec(relation(), 0..3), vec(relation(), 0..3))
             .prop_map(|(name, keys, columns)| ItemKind::Declaration(Declaration::Table(Table { name, keys, columns }))),
-        1 => vec((name("[a-z][a-z0-9]{1,3}"), term(constant())), 1..3)
+        1 => vec((name("[a-z][a-z0-9]{1,3}"), constant_expr()), 1..3)
             .prop_map(|list| ItemKind::Declaration(Declaration::Const(list))),
         1 => vec(atom(), 1..3).prop_map(|atoms| ItemKind::Declaration(Declaration::Key(atoms))),
         1 => (atom(), atom()).prop_map(|(left, right)| {
@@ -216,7 +227,7 @@ fn item_kind() -> impl Strategy<Value = ItemKind> {
 /// Creates roles, timers, history, and the rules after `may`, `must` and the words of properties.
 fn environment() -> impl Strategy<Value = ItemKind> {
     let role = || {
-        (name(identifier()), term(constant()))
+        (name(identifier()), constant_expr())
             .prop_map(|(name, size)| NetworkMember::Role(name, size))
     };
     let members = || vec(prop_oneof![role(), term(constant()).prop_map(NetworkMember::Node)], 0..3);
@@ -230,6 +241,14 @@ fn environment() -> impl Strategy<Value = ItemKind> {
             .prop_map(|(names, column)| Declaration::Fifo(names, column)),
         vec(relation(), 1..4).prop_map(Declaration::History),
         Just(Declaration::Timely(NOWHERE)),
+        (term(constant()), term(constant()), any::<bool>()).prop_map(|(a, b, is_exclusive)| {
+            Declaration::Connection(Connection { ends: [a, b], is_exclusive })
+        }),
+        (untimed_atom(), untimed_atom(), prop::option::of(untimed_atom())).prop_map(
+            |(timer, request, condition)| {
+                Declaration::AwaitingTimer(Box::new(AwaitingTimer { timer, request, condition }))
+            }
+        ),
         (vec(relation(), 1..3), prop::option::of(relation()))
             .prop_map(|(names, role)| Declaration::Converge(names, role)),
         premise(),
@@ -247,6 +266,10 @@ fn environment() -> impl Strategy<Value = ItemKind> {
         ItemKind::Rule(Box::new(Rule { shorthand, head, body, closing_comments: Vec::new() }))
     });
     prop_oneof![declaration.prop_map(ItemKind::Declaration), input]
+}
+
+fn untimed_atom() -> impl Strategy<Value = Atom> {
+    atom().prop_map(|atom| Atom { time: None, ..atom })
 }
 
 fn premise() -> impl Strategy<Value = Declaration> {

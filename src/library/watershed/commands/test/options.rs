@@ -27,6 +27,7 @@ pub(super) fn parse(text: &str) -> Option<(ResolveOptions, Vec<SourceInput>)> {
             "--crashes" => options.faults.crashes = count()?,
             "--restarts" => options.faults.restarts = count()?,
             "--duplications" => options.faults.duplications = count()?,
+            "--disconnects" => options.faults.disconnects = count()?,
             "--faulty" => options.faults.nodes = Some(list::items(value)),
             "--network" => options.order = Some(DeliveryOrder::named(value)?),
             "--delivery" if matches!(value, "any" | "one") => options.serial = Some(value == "one"),

@@ -59,7 +59,7 @@ pub(super) fn demands_of(
     let program = &counterexample.program;
     let restrictions = || candidates.optional.iter().filter(|one| one.is_restriction());
     let mut can_vary_runs = true;
-    match (counterexample.goal, counterexample.runs.faulty_runs()) {
+    match (counterexample.goal, counterexample.runs.faulty_runs(&counterexample.program)) {
         (Goal::Outcome, 1) if !program.choices.is_empty() => {
             demand.allow_changes(restrictions().filter(|one| selection.contains(one)), selection);
             can_vary_runs = false;

@@ -14,7 +14,7 @@ use model::ResolveOptions;
 use model::{ConstDefinitions, Model};
 use questions::Settings;
 use std::collections::BTreeSet;
-use syntax::ast::{Declaration, ItemKind, Name, Term, TermKind};
+use syntax::ast::{Declaration, Expr, ItemKind, Name, TermKind};
 use syntax::load::load;
 use syntax::{parser, ready_made};
 
@@ -183,7 +183,7 @@ impl SourceEditor<'_> {
     }
 
     /// Gives each constant one definition, with the value that counts.
-    fn redefine(&mut self, pairs: &[(Name, Term)]) -> Option<String> {
+    fn redefine(&mut self, pairs: &[(Name, Expr)]) -> Option<String> {
         let mut definitions = Vec::new();
         let mut has_changed = false;
         for (name, written) in pairs {
@@ -191,7 +191,7 @@ impl SourceEditor<'_> {
             self.constants.replace_term(&mut value);
 
             let is_first = self.defined.insert(name.text.clone());
-            has_changed |= !is_first || value != written.kind;
+            has_changed |= !is_first || written.as_term() != Some(&value);
             if is_first {
                 definitions.push(format!("{name} = {value}"));
             }

@@ -67,7 +67,8 @@ impl LogGuide<'_> {
         line: LineIndex,
     ) -> Result<Vec<RatedAttempt>, Bound> {
         let mut obstacles = self.count_unavailable_messages(state, line);
-        let base = match self.system.steps_as_logged(state, line).into_iter().next() {
+        let mut as_logged = self.system.steps_as_logged(state, line).into_iter();
+        let base = match as_logged.next() {
             Some(step) => step,
             None => {
                 obstacles += 1;
@@ -83,6 +84,8 @@ impl LogGuide<'_> {
         extras.extend(self.likely_timers(state, &base).into_iter().take(MAX_TIMERS));
         let mut steps = vec![base.clone()];
         steps.extend(extras.into_iter().map(|extra| base.also_receiving(&[extra])));
+
+        steps.extend(as_logged.filter(|_| self.system.lines[line].has_disconnected));
 
         let node = &state.nodes[base.node];
         let mut attempts = Vec::new();

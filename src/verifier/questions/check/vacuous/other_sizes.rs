@@ -13,7 +13,7 @@ use dedalus::program::{
 use dedalus::source::FileId;
 use model::ResolveOptions;
 use std::collections::BTreeMap;
-use syntax::ast::{Declaration, ItemKind, NetworkMember, Term};
+use syntax::ast::{Declaration, ItemKind, NetworkMember};
 use syntax::load::SourceInput;
 use syntax::parser::parse;
 use syntax::ready_made::{self, is_ready_made};
@@ -122,10 +122,23 @@ fn resized_text(
                 let range = item.span.start as usize..item.span.end as usize;
                 text.replace_range(range.clone(), &" ".repeat(range.len()));
             }
+            ItemKind::Declaration(Declaration::Const(definitions)) => {
+                // A computed constant follows the others, unless it has been given another value.
+                for (name, _) in definitions.iter().filter(|(_, expr)| expr.as_term().is_none()) {
+                    let prefix = format!("{name}=");
+                    let is_given =
+                        case.program.given_constants.iter().any(|it| it.starts_with(&prefix));
+                    if !is_given
+                        && constants.get(&name.text) == case.program.constants.get(&name.text)
+                    {
+                        constants.remove(&name.text);
+                    }
+                }
+            }
             ItemKind::Declaration(Declaration::Roles(members)) => {
                 for member in members {
-                    let NetworkMember::Role(role, Term { kind, .. }) = member else { continue };
-                    match kind.constant()? {
+                    let NetworkMember::Role(role, size) = member else { continue };
+                    match size.as_term()?.constant()? {
                         Constant::Symbol(name) => {
                             let size = case.program.constants.get(name)?.integer()?;
                             constants.insert(name.clone(), Constant::Int(resize(size)));

@@ -181,7 +181,7 @@ fn on_this_instance(case: &CheckCase<'_>) -> String {
     parts.extend(scope::highlights(program, &case.answer.restrictions));
 
     if program.faults.allow_any() {
-        let mut faults = format!("at most {}", view::fault_limits(&program.faults));
+        let mut faults = format!("at most {}", view::assumed_faults(&program.faults));
         if let Some(faulty) = &program.faults.nodes
             && !faulty.is_empty()
         {
@@ -202,7 +202,7 @@ fn for_all_sizes(case: &CheckCase<'_>, sizes: &SizeSweep) -> String {
     let mut parts = scope::highlights_of_range(case.program, &case.answer.restrictions);
     if faults.allow_any() {
         let faulty = if faults.nodes.is_some() { ", only at the nodes of `--faulty`" } else { "" };
-        parts.push(format!("at most {}{faulty}", view::fault_limits(faults)));
+        parts.push(format!("at most {}{faulty}", view::assumed_faults(faults)));
     } else {
         parts.push("no faults".to_string());
     }

@@ -3,6 +3,7 @@
 use crate::check::{CheckCase, CheckCommand};
 use crate::view::{self, advice};
 use classifier::Class;
+use dedalus::program::FaultKind;
 use dedalus::program::{Fault, InitialFact, Program, Promise, When};
 use itertools::Itertools;
 use render::document::DocumentPart;
@@ -172,7 +173,17 @@ fn prove_may_help(case: &CheckCase<'_>) -> bool {
 fn useful_options(case: &CheckCase<'_>) -> Vec<String> {
     let CheckCase { program, answer, .. } = *case;
     let mut steps = Vec::new();
-    if answer.verdict.is_positive() && expects_restarts(program) && program.faults.restarts == 0 {
+    if answer.verdict.is_positive() && program.connections().is_some() {
+        let kinds = [FaultKind::Disconnect, FaultKind::Restart];
+        let missing = kinds.into_iter().filter(|&kind| program.faults.max(kind) == 0);
+        let options = Vec::from_iter(missing.map(|kind| format!("{} 1", kind.option())));
+        if !options.is_empty() {
+            steps.push(format!("add `{}` to test recovery", options.join(" ")));
+        }
+    } else if answer.verdict.is_positive()
+        && expects_restarts(program)
+        && program.faults.restarts == 0
+    {
         let step = "add `--restarts 1 --omissions 1` to test recovery, since no node restarted in \
             this search";
         steps.push(step.to_string());

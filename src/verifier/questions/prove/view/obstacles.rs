@@ -64,7 +64,7 @@ fn cannot_prove(program: &Program, obstacle: ProofObstacle, goals: &[Goal]) -> D
         ProofObstacle::FrozenSize(FrozenSize::Use(_)) => (
             "if the size of a role is used like this",
             "a proof can vary the size in rules, assumptions and the columns of facts, and where a \
-             lemma compares it",
+             lemma compares it; the role must have a size such as `n` or `2 * f + 1`",
         ),
         ProofObstacle::FrozenSize(FrozenSize::OtherSize(_)) => (
             "if a role does not have the size that this constant says",
@@ -73,6 +73,10 @@ fn cannot_prove(program: &Program, obstacle: ProofObstacle, goals: &[Goal]) -> D
         ProofObstacle::LivenessWithCrashes => {
             ("if nodes can crash", "with `--crashes`, only `never` can be proved")
         }
+        ProofObstacle::CrashesWithConnections(_) => (
+            "if nodes with connections can crash",
+            "`watershed check` supports this; for a proof, use `--disconnects` and `--restarts`",
+        ),
     };
 
     let names: Vec<String> = goals.iter().map(|&goal| quoted_goal(program, goal)).collect();
@@ -80,6 +84,9 @@ fn cannot_prove(program: &Program, obstacle: ProofObstacle, goals: &[Goal]) -> D
     let warning = match (obstacle, goals[0]) {
         (ProofObstacle::Synchronous(span) | ProofObstacle::EndlessRecursion(span), _) => {
             Diagnostic::at(codes::CANNOT_PROVE, span, message, "in this rule")
+        }
+        (ProofObstacle::CrashesWithConnections(span), _) => {
+            Diagnostic::at(codes::CANNOT_PROVE, span, message, "declared here")
         }
         (ProofObstacle::FrozenSize(FrozenSize::Use(span) | FrozenSize::OtherSize(span)), _) => {
             Diagnostic::at(codes::CANNOT_PROVE, span, message, "would keep its value")

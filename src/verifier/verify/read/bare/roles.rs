@@ -93,9 +93,14 @@ fn other_size(program: &Program, size: &RoleSize) -> Diagnostic {
     let roles = roles.format(" and ");
     let help = match size.in_instance(program) {
         Some(members) => format!("pass `--const {name}={members}`, or no value for `{name}`"),
+        None if !size.is_equal() => {
+            format!("give the instance {}", size.show_sizes(program).join(" and "))
+        }
         None => format!("give each role that `{name}` sizes the same number of nodes"),
     };
     let value = &program.constants[name];
-    let message = format!("`{name}` is {value}, which is not the size of {roles} in the instance");
+    let relation = if size.is_equal() { "is not" } else { "does not give" };
+    let message =
+        format!("`{name}` is {value}, which {relation} the size of {roles} in the instance");
     Diagnostic::at(codes::BROKEN_ROLES, size.uses[0], message, "read here").help(help)
 }

@@ -6,8 +6,8 @@ use crate::provenance::rules::evaluate;
 use crate::trace::facts::{Located, Relations};
 use crate::trace::preference::move_to_front;
 use dedalus::program::{
-    Destination, Expr, Fact, Program, RelationId, Rule, RuleKind, RulePart, TableUpdate, Term,
-    Value, VariableId,
+    ConnectionPart, Destination, Expr, Fact, Program, RelationId, Rule, RuleKind, RulePart,
+    TableUpdate, Term, Value, VariableId,
 };
 use dedalus::source::Span;
 use semantics::eval::naive::{Binding, add_member, matches_term, row_of_group};
@@ -112,8 +112,8 @@ impl Clause {
         Clause { action: Action::Delete, target: timer, head, ..self }
     }
 
-    /// A write to a table and a `once` rule are both expanded to derive a generated relation, the
-    /// helper. This gives such a clause the head that the user wrote.
+    /// A write to a table, a `once` rule and a send on a connection all derive a generated relation,
+    /// the helper. This gives such a clause the head that the user wrote.
     pub(super) fn restore_head(&mut self, program: &Program) {
         let helper = self.target;
         if let Some((table, change)) = program.table_update(helper) {
@@ -144,6 +144,16 @@ impl Clause {
             };
             self.head = sending.head.into_iter().map(substitute).collect();
             self.target = sending.target;
+            self.action = Action::Send;
+        }
+
+        let part = program.connection_part(self.target);
+        if let Some(ConnectionPart::Outbox | ConnectionPart::TimerSet) = part {
+            if part == Some(ConnectionPart::Outbox) {
+                // The first column is the addressee.
+                self.head.remove(0);
+            }
+            self.target = program.source_relation(self.target);
             self.action = Action::Send;
         }
     }

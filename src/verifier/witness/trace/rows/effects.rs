@@ -28,6 +28,10 @@ impl EffectWriter<'_> {
     ) -> Vec<(StepEffectKind, String)> {
         let EffectWriter { clauses, run, .. } = *self;
         let mut effects = Vec::new();
+        for ending in &step.endings {
+            effects.push((StepEffectKind::Fault, ending.describe(clauses)));
+        }
+        let silent_effects = effects.len();
         for change in self.describe_changes(step) {
             effects.push((StepEffectKind::Plain, change));
         }
@@ -42,7 +46,7 @@ impl EffectWriter<'_> {
         }
 
         if let Some(refusal) = refusal {
-            let lead = if !effects.is_empty() {
+            let lead = if effects.len() > silent_effects {
                 clauses.describe_omission(step, refusal)
             } else if self.is_observed(run, step) {
                 "no change".to_string()

@@ -245,7 +245,7 @@ fn count_parts(facts: &[FactId], send_key: SendKeys<'_>) -> u64 {
     keys.sort_unstable();
 
     // Each declaration has a queue of its own. A part ends somewhere among its equal keys.
-    let declaration = |key: &Option<SendKey>| key.map(|key| key.declaration);
+    let declaration = |key: &Option<SendKey>| Some(key.as_ref()?.rank?.0);
     let mut count: u64 = 1;
     for queue in keys.chunk_by(|a, b| declaration(a) == declaration(b)) {
         let mut ends: u64 = 1;
