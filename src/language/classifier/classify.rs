@@ -15,8 +15,8 @@ use crate::dependency::{CycleFinder, Dependencies, Dependency, Sign};
 use crate::idempotence::can_be_kept;
 use crate::persistence;
 use dedalus::program::{
-    HelperKind, InitialFact, Program, RelationId, RelationKind, RuleId, RuleKind, Spelling, Value,
-    When,
+    ConnectionPart, HelperKind, InitialFact, Program, RelationId, RelationKind, RuleId, RuleKind,
+    Spelling, Value, When,
 };
 use dedalus::source::Span;
 use itertools::Itertools;
@@ -421,7 +421,11 @@ pub(crate) fn quantifiers(program: &Program) -> BTreeSet<RelationId> {
 /// Explains why a shorthand is not monotonic, if `read` is one of its helpers.
 fn shorthand_message(program: &Program, read: RelationId) -> Option<String> {
     let name = program.source_name(read);
-    Some(match program.helper_kind(read)? {
+    let kind = match program.connections() {
+        Some(it) if it.peers == read => HelperKind::Connection(ConnectionPart::Other),
+        _ => program.helper_kind(read)?,
+    };
+    Some(match kind {
         HelperKind::Table(_) => {
             format!("`{name}` is a table, whose updates are defined with negation")
         }
