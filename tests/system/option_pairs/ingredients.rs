@@ -168,6 +168,7 @@ pub(super) const INGREDIENTS: &[Ingredient] = &[
 
 /// The options of `check` that are no ingredients, each with the reason.
 pub(super) const EXEMPT: &[(&str, &str)] = &[
+    ("--disconnects", "it needs a `connection`, which rules out other options"),
     ("--timeout", "the answer would depend on the machine"),
     ("--max-memory", "the answer would depend on the machine"),
     ("--checkpoint-every", "the file would depend on the machine"),

@@ -73,7 +73,7 @@ pub fn supports(feature: Feature) -> bool {
         // This orders the values of a column, which condition 3 covers.
         SortedSends => true,
         Outcome | Choice | LocalNever | GlobalNever | Finally | Reachable | Lattices => true,
-        // The peers follow from the roles and the rules, and the numbers of connections are no names.
+        // The peers follow from the roles and the rules, and connections have numbers, not names.
         Connections | Disconnects | CrashNotices => true,
     }
 }

@@ -4,7 +4,9 @@ use super::{Aspect, Cube, Destructor, Operand, RelationAspect, tables};
 use crate::translate::{
     AggregateKind, ClausalProgram, PredicateId, PredicateKind, predicate_of, remembered_message,
 };
-use dedalus::program::{Expr, HeadTerm, Program, RelationId, Rule, Spelling, Term, VariableId};
+use dedalus::program::{
+    ConnectionPart, Expr, HeadTerm, Program, RelationId, Rule, Spelling, Term, VariableId,
+};
 use itertools::Itertools as _;
 use std::collections::BTreeMap;
 
@@ -27,7 +29,15 @@ pub(crate) fn is_writable(cube: &Cube, program: &Program, rules: &ClausalProgram
     let mut sides = cube.tests.iter().flat_map(|&(_, left, right)| [left, right]);
     let may_divide_size = tables(cube).any(|(_, predicate)| is_size(predicate))
         && sides.any(|side| matches!(side, Operand::Remainder(..)));
+    // In a lemma, these would mean the messages on connections, and the timers that are running.
+    let is_redirected = |(aspect, predicate): (Aspect, PredicateId)| {
+        let relation = RelationId(predicate.0);
+        let mut parts = [ConnectionPart::Wire, ConnectionPart::TimerKept].into_iter();
+        matches!(aspect, Aspect::Flying | Aspect::Sent)
+            && parts.any(|part| program.connection_helper(relation, part).is_some())
+    };
     cube.is_about_states()
+        && !tables(cube).any(is_redirected)
         && tables(cube).all(|(_, predicate)| has_name(predicate))
         && !may_divide_size
 }

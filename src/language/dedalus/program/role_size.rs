@@ -18,7 +18,8 @@ pub struct RoleSize {
     pub roles: Vec<RelationId>,
     /// For each role, how its size follows.
     pub scales: Vec<Scale>,
-    /// The places that read it or a constant that is computed from it, except in the facts of free inputs. There is at least one.
+    /// The places that read it or a constant that is computed from it, except in the facts of free
+    /// inputs. There is at least one.
     pub uses: Vec<Span>,
     /// The `may` rules whose limit it is, as indices into
     /// [`Environment::inputs`](super::Environment::inputs).

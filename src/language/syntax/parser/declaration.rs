@@ -161,8 +161,8 @@ impl Parser<'_> {
 
     /// Parses `timeout(J) awaits ask(J) while queued(J)`.
     fn awaiting_timer(&mut self) -> Parsed<Declaration> {
-        const HELP: &str = "name a timer without its columns, `timer retry;`, or say which request \
-                            it waits for, `timer timeout(J) awaits ask(J);`";
+        const HELP: &str = "write `timer retry;` without columns, but all columns with `awaits`: \
+                            `timer timeout(J) awaits ask(J);` or `timer t() awaits ping();`";
         let timer = self.atom_with_columns(HELP)?;
         if !self.accept_word("awaits") {
             return Err(self.unexpected("`awaits`", HELP));

@@ -237,7 +237,8 @@ fn is_allowed_to_be_dead(case: &CheckCase<'_>, rule: &Rule) -> bool {
 /// Returns *variants* of the instance. A literal that is true in one of them gets no warning.
 ///
 /// Recovery rules fire only after a restart, so one variant allows a restart if the program is
-/// written for them. Likewise for a disconnect. A proof covers all instances, so `prove` also tries some random ones.
+/// written for them. Likewise for a disconnect. A proof covers all instances, so `prove` also
+/// tries some random ones.
 fn variant_programs(case: &CheckCase<'_>) -> Vec<Program> {
     let program = case.program;
     let mut variants = Vec::new();

@@ -17,7 +17,7 @@ use super::{
     EventSource, NodeFault, Trace, TraceChain, TraceColumn, TraceDecision, TraceEvent, TraceRow,
     TraceSection,
 };
-use dedalus::program::{NodeId, RelationId};
+use dedalus::program::{Fact, NodeId, RelationId, RelationKind};
 use effects::EffectWriter;
 use itertools::Itertools;
 use std::collections::{BTreeMap, BTreeSet};
@@ -236,6 +236,15 @@ impl<'w> TraceWriter<'w> {
             .iter()
             .map(|received| self.describe_received(run_index, received))
             .collect();
+        // Otherwise, what the start does would seem to come from the disconnect.
+        let is_set_up =
+            |fact: &Fact| clauses.program.relation(fact.relation).kind == RelationKind::Event;
+        if step.record.step == 1
+            && step.triggers.iter().any(|it| clauses.is_disconnection(it))
+            && step.record.derived.iter().any(is_set_up)
+        {
+            texts.push("starts".to_string());
+        }
 
         // The triggers are the received messages followed by the inputs, of which one from a `may`
         // or `must` rule comes first.

@@ -8,7 +8,7 @@
 //! **Faults** are part of a step. Omissions and crashes drop some of what the step sends, and
 //! duplications send some of it twice. A restart drops the carried facts and timers that are not
 //! durable, and leaves a `serial` node no choice but its idle step, which can have faults again.
-//! After a crash, the node takes no further step, and messages to it vanish. Its peers get a notice.
+//! After a crash, the node takes no further step, and messages to it vanish. Its peers are told.
 
 use super::adversary::{Adversary, InjectedInput, Injections, NO_INJECTIONS};
 use super::layout::{adversary_index, adversary_state};

@@ -7,9 +7,9 @@
 //! The written rules then only say whether the timer is *running*. It is set for the engines while
 //! it is running, and no request holds it up.
 
-use super::Writer;
 use super::lifecycle::Lifecycle;
 use super::messages::Wire;
+use super::{Writer, lemma_atoms};
 use crate::tree::build::{Builder, numbered, variable};
 use crate::tree::names::FreshNames;
 use crate::tree::visit::Visit;
@@ -21,6 +21,7 @@ use dedalus::source::Span;
 use itertools::Itertools;
 use std::collections::BTreeMap;
 use syntax::aggregate::AggregateFunction;
+use syntax::aspect::Aspect;
 use syntax::ast::{
     self, Aggregate, Argument, AwaitingTimer, Comparator, Declaration, Expr, ExprKind, Name,
     TermKind,
@@ -59,7 +60,8 @@ pub(super) fn write(
     for (declared, span) in checked.collect_vec() {
         writer.build = Builder(span);
         let timer = declared.timer.relation;
-        let suspension = *timers.entry(timer).or_insert_with(|| write_suspension(writer, timer));
+        let suspension =
+            *timers.entry(timer).or_insert_with(|| write_suspension(writer, timer, diagnostics));
         let arity = 3 + declared.wire.arity;
         let receipt = writer.helper(ConnectionPart::Receipt, declared.wire.message, "done", arity);
         write_asker(writer, lifecycle, &declared, receipt, suspension);
@@ -164,7 +166,11 @@ fn in_duration(writer: &Writer<'_>, timer: &Name) -> Option<Span> {
 }
 
 /// Redirects the rules that set a timer, and adds those that keep it running.
-fn write_suspension(writer: &mut Writer<'_>, timer: RelationId) -> Suspension {
+fn write_suspension(
+    writer: &mut Writer<'_>,
+    timer: RelationId,
+    diagnostics: &mut Vec<Diagnostic>,
+) -> Suspension {
     let arity = writer.tree.relations[timer].arity;
     let set = writer.helper(ConnectionPart::TimerSet, timer, "set", arity);
     let kept = writer.helper(ConnectionPart::TimerKept, timer, "kept", arity);
@@ -180,6 +186,8 @@ fn write_suspension(writer: &mut Writer<'_>, timer: RelationId) -> Suspension {
             clause.head.relation = set;
         }
     }
+
+    redirect_lemmas(writer, timer, set, kept, diagnostics);
 
     let row = numbered("X", arity);
     let [fires, is_held, is_kept, is_running, is_set] =
@@ -202,6 +210,28 @@ fn write_suspension(writer: &mut Writer<'_>, timer: RelationId) -> Suspension {
         writer.make_durable(kept);
     }
     Suspension { running, held }
+}
+
+/// Lets `flying` and `sent` read what the written rules do to a timer, whether or not it waits.
+fn redirect_lemmas(
+    writer: &mut Writer<'_>,
+    timer: RelationId,
+    set: RelationId,
+    kept: RelationId,
+    diagnostics: &mut Vec<Diagnostic>,
+) {
+    for atom in lemma_atoms(writer.tree).filter(|atom| atom.relation == timer) {
+        (atom.aspect, atom.relation) = match atom.aspect {
+            Aspect::Flying => (Aspect::Kept, kept),
+            Aspect::Sent => (Aspect::Ever, set),
+            _ => continue,
+        };
+        if atom.stamp.take().is_some() {
+            let message = "a lemma cannot say when a timer with `awaits` was set";
+            let error = Diagnostic::at(codes::WRONG_REQUEST, atom.span, message, "not allowed");
+            diagnostics.push(error.help("remove `from` and `at`"));
+        }
+    }
 }
 
 /// Copies a `delete` rule to one that derives the columns that it names. Returns the atom that says

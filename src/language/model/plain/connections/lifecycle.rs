@@ -276,7 +276,8 @@ impl Lifecycle {
         writer.derive(reads, [vec![arrives.clone().holds()], is_read].concat());
         if wires.is_empty() {
             // Without a rule, the relation would be an input.
-            writer.store(arrives.clone(), [arrives.holds()]);
+            let current = writer.about_connection(self.current);
+            writer.derive(arrives, [current.clone().holds(), current.absent()]);
         }
 
         if let Some(connected) = connected {

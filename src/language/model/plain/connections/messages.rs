@@ -10,14 +10,14 @@
 //!
 //! `add_on` is the *wire* of the message. An end is `serial`, so a step has at most one such fact.
 
-use super::Writer;
 use super::lifecycle::Lifecycle;
+use super::{Writer, lemma_atoms};
 use crate::lower::head::broadcast_warning;
 use crate::resolve::ConstDefinitions;
 use crate::tree::build::{Builder, numbered, variable};
 use crate::tree::names::FreshNames;
 use crate::tree::visit::Visit;
-use crate::tree::{Action, Clause, ItemKind, Location, Relations, atoms_mut};
+use crate::tree::{Action, Clause, ItemKind, Location, Relations};
 use dedalus::diagnostic::Diagnostic;
 use dedalus::program::connections::WIRE_COLUMNS;
 use dedalus::program::{ConnectionPart, RelationId};
@@ -71,24 +71,20 @@ pub(super) fn write(
 
     let wire_of = |message| wires.iter().find(|wire| wire.message == message);
     for item in &mut writer.tree.items[..written_items] {
-        match &mut item.kind {
-            ItemKind::Clause(clause) if is_redirected(clause) => {
-                if let Some(wire) = wire_of(clause.head.relation) {
-                    redirect(clause, wire.outbox, &mut writer.tree.relations, diagnostics);
-                }
-            }
-            ItemKind::Hint(_, body) | ItemKind::Rank(_, _, body) => {
-                for atom in atoms_mut(body) {
-                    if let Aspect::Flying | Aspect::Sent = atom.aspect
-                        && let Some(wire) = wire_of(atom.relation)
-                    {
-                        let any = TermKind::Anonymous.argument(atom.name_span);
-                        atom.relation = wire.wire;
-                        atom.columns.splice(0..0, vec![any; WIRE_COLUMNS]);
-                    }
-                }
-            }
-            _ => {}
+        if let ItemKind::Clause(clause) = &mut item.kind
+            && is_redirected(clause)
+            && let Some(wire) = wire_of(clause.head.relation)
+        {
+            redirect(clause, wire.outbox, &mut writer.tree.relations, diagnostics);
+        }
+    }
+    for atom in lemma_atoms(writer.tree) {
+        if let Aspect::Flying | Aspect::Sent = atom.aspect
+            && let Some(wire) = wire_of(atom.relation)
+        {
+            let any = TermKind::Anonymous.argument(atom.name_span);
+            atom.relation = wire.wire;
+            atom.columns.splice(0..0, vec![any; WIRE_COLUMNS]);
         }
     }
     wires

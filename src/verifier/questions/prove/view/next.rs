@@ -215,7 +215,7 @@ fn needed_sum(proof: &ProveCase<'_>) -> Option<Span> {
     let program = proof.program;
     let invariants = open_properties(proof).filter(|property| property.kind == PropertyKind::Never);
     let is_needed = program.cone_of_influence(invariants.map(|property| property.relation));
-    let mut rules = program.rules_and_observers();
+    let mut rules = program.rules_and_observers().filter(|it| !program.implements_connections(it));
     let rule = rules.find(|rule| is_needed[rule.head.relation] && has_sum(rule))?;
     Some(rule.span)
 }

@@ -112,8 +112,8 @@ impl Clause {
         Clause { action: Action::Delete, target: timer, head, ..self }
     }
 
-    /// A write to a table, a `once` rule and a send on a connection all derive a generated relation,
-    /// the helper. This gives such a clause the head that the user wrote.
+    /// A write to a table, a `once` rule and a send on a connection all derive a generated
+    /// relation, the helper. This gives such a clause the head that the user wrote.
     pub(super) fn restore_head(&mut self, program: &Program) {
         let helper = self.target;
         if let Some((table, change)) = program.table_update(helper) {
