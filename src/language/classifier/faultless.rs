@@ -99,6 +99,7 @@ pub fn is_faultless(program: &Program) -> bool {
 /// compute with its values.
 pub fn is_faultless_in_all_instances(program: &Program) -> bool {
     !fails_outside_expressions(program)
+        && !program.premises.sizes.iter().any(|size| size.can_err)
         && Columns::of_all_instances(program).exclude_errors(program.rules_with_initial())
 }
 

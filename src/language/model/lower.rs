@@ -96,7 +96,7 @@ pub(crate) fn lower(
     facts.place(&mut program, given, options, diagnostics);
     deliveries::read(&mut program, plain, &constants, context, diagnostics);
     connections::read(&mut program, plain, &constants, context, diagnostics);
-    role_sizes::read(&mut program, plain, instance);
+    role_sizes::read(&mut program, plain, instance, context);
     whole_program::check(&program, plain, !instance.lacks_facts, options, diagnostics);
 
     if any_fatal(diagnostics) {

@@ -122,11 +122,16 @@ impl Printer<'_> {
             let member = |name: &String| Term { kind: name.clone().into(), span: end.span };
             role.nodes.iter().map(member).collect()
         });
-        let pairs: Vec<[Term; 2]> = if connection.ends[0].kind == connection.ends[1].kind {
-            first.into_iter().array_combinations().collect()
+        let mut pairs: Vec<[Term; 2]> = if connection.ends[0].kind == connection.ends[1].kind {
+            first.iter().cloned().array_combinations().collect()
         } else {
-            iproduct!(first, second).map(<[_; 2]>::from).collect()
+            iproduct!(first.clone(), second).map(<[_; 2]>::from).collect()
         };
+        pairs.retain(|[a, b]| a.kind != b.kind);
+        if pairs.is_empty() {
+            // A node without a peer is still an end.
+            return vec![ast::ItemKind::Declaration(Declaration::Serial(first))];
+        }
         let declare = |ends| Declaration::Connection(ast::Connection { ends, ..*connection });
         pairs.into_iter().map(declare).map(ast::ItemKind::Declaration).collect()
     }

@@ -198,7 +198,8 @@ pub fn of_proof(
     }
 
     // A proof takes for granted that all expressions are well defined.
-    if program.rules_with_initial().any(|rule| rule.can_err) {
+    let has_fallible_constant = program.premises.sizes.iter().any(|size| size.can_err);
+    if has_fallible_constant || program.rules_with_initial().any(|rule| rule.can_err) {
         restrictions.insert(Restriction::NoRuntimeError);
     }
     let integer_inputs = inputs_with_integers(program);

@@ -72,7 +72,11 @@ pub(crate) fn serial_nodes(program: &Program) -> SerialNodes {
     let serial = program.serial_nodes();
     let serial: BTreeSet<Value> = serial.map(|id| program.node_value(id)).collect();
     let batching_roles = &program.premises.batching_roles;
-    if !serial.is_empty() && serial.len() == program.nodes.len() && batching_roles.is_empty() {
+    let is_everywhere = serial.len() == program.nodes.len() && batching_roles.is_empty();
+    // Without roles, a network can have further nodes, of which a connection says nothing.
+    let is_only_at_ends = program.connections().is_some_and(|it| it.imply_serial)
+        && program.premises.roles.is_empty();
+    if !serial.is_empty() && is_everywhere && !is_only_at_ends {
         return SerialNodes::All;
     }
 

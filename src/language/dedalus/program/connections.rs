@@ -27,6 +27,8 @@ pub struct Connections {
     pub ends: Vec<[ConnectionEnd; 2]>,
     /// Whether an end closes each connection before it reads the next.
     pub are_exclusive: bool,
+    /// Whether some end is `serial` for no other reason.
+    pub imply_serial: bool,
     /// The timers that are declared with `awaits`.
     pub awaiting_timers: Vec<RelationId>,
     /// The generated relation with the peers of a node. It owns the helpers that serve no message

@@ -19,8 +19,11 @@ pub struct RoleSize {
     /// For each role, how its size follows.
     pub scales: Vec<Scale>,
     /// The places that read it or a constant that is computed from it, except in the facts of free
-    /// inputs. There is at least one.
+    /// inputs. There is at least one: if nothing reads it, the size itself counts, because it still
+    /// restricts the networks.
     pub uses: Vec<Span>,
+    /// Whether a constant that is computed from it divides by a number that varies, and so may be 0.
+    pub can_err: bool,
     /// The `may` rules whose limit it is, as indices into
     /// [`Environment::inputs`](super::Environment::inputs).
     pub limits: Vec<usize>,

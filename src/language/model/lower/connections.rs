@@ -43,12 +43,14 @@ pub(super) fn read(
     }
 
     let is_end = |node| ends.iter().flatten().any(|&end| program.is_end(node, end));
+    let imply_serial = program.node_ids().any(|node| is_end(node) && !program.is_serial(node));
     let serial = program.node_ids().map(|node| program.is_serial(node) || is_end(node));
     program.delivery.serial = serial.collect();
     let is_declared = |&role: &RelationId| ends.concat().contains(&ConnectionEnd::Role(role));
     program.premises.batching_roles.retain(|role| !is_declared(role));
     if let Some(connections) = &mut program.environment.connections {
         connections.ends = ends;
+        connections.imply_serial = imply_serial;
     }
 }
 

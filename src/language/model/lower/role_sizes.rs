@@ -99,23 +99,35 @@ impl<'a> VariedSizes<'a> {
 }
 
 /// Fills in [`Premises::sizes`](dedalus::program::Premises::sizes). The free inputs must be known.
-pub(super) fn read(program: &mut Program, plain: &Plain, instance: &Instance) {
+pub(super) fn read(
+    program: &mut Program,
+    plain: &Plain,
+    instance: &Instance,
+    context: Context<'_>,
+) {
     for constant in &instance.sizes {
         let uses = constant.uses.iter().filter(|used| !is_in_free_input(used, program));
-        let uses: Vec<Span> = uses.map(|used| used.span).collect();
+        let mut uses: Vec<Span> = uses.map(|used| used.span).collect();
+        let named = |(name, scale): &(String, Scale)| Some((role_named(program, name)?, *scale));
+        let (roles, scales): (Vec<_>, Vec<_>) = constant.roles.iter().filter_map(named).unzip();
         if uses.is_empty() {
-            continue;
+            let is_linear = scales.iter().all(|scale| matches!(scale, Scale::Linear { .. }));
+            if !is_linear || scales.iter().all(|&scale| scale == Scale::EQUAL) {
+                continue;
+            }
+            uses.push(program.relation(roles[0]).span);
         }
 
+        let mut computed = context.definitions.computed_sizes.iter();
+        let can_err = computed.any(|it| constant.dependents.contains(&it.name) && it.can_err());
         let limited = may_limits(plain).filter(|(_, limit)| uses.contains(limit));
         let limits = limited.map(|(index, _)| index).collect();
-        let named = |(name, scale): &(String, Scale)| Some((role_named(program, name)?, *scale));
-        let (roles, scales) = constant.roles.iter().filter_map(named).unzip();
         program.premises.sizes.push(RoleSize {
             constant: constant.name.clone(),
             roles,
             scales,
             uses,
+            can_err,
             limits,
             view: None,
             inequalities: Vec::new(),
@@ -176,7 +188,7 @@ pub(crate) fn for_any_size(
         let errors = diagnostics.iter().filter(|diagnostic| diagnostic.is_fatal());
         let places = errors.filter_map(|error| Some(error.primary.as_ref()?.span));
         let at_error = places.sorted().find_map(|place| sizes.within(place).next());
-        return Err(FrozenSize::Use(at_error.unwrap_or(uses[0].span)));
+        return Err(FrozenSize::Use(at_error.unwrap_or(program.premises.sizes[0].uses[0])));
     }
 
     let added = views::add(&mut general, &instance.sizes, context.definitions);

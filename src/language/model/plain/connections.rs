@@ -79,6 +79,7 @@ pub(super) fn encode(
     Some(Connections {
         ends: Vec::new(),
         are_exclusive: is_exclusive,
+        imply_serial: false,
         awaiting_timers,
         peers,
         connected,

@@ -8,7 +8,7 @@ use dedalus::program::role_size::Scale;
 use dedalus::source::Span;
 use std::collections::BTreeMap;
 use syntax::ast::{
-    Ast, Declaration, Expr, Item, ItemKind, NetworkMember, TermKind, Time, all_items,
+    Ast, Declaration, Expr, ExprKind, Item, ItemKind, NetworkMember, TermKind, Time, all_items,
 };
 use syntax::visit::change;
 use syntax::visit::read::{Part, parts};
@@ -35,6 +35,27 @@ pub(crate) struct ComputedSize {
     pub name: String,
     /// Its definition, in which only the constants that vary still have their names.
     pub expr: Expr,
+}
+
+impl ComputedSize {
+    /// Returns whether it divides by something that varies.
+    pub(crate) fn can_err(&self) -> bool {
+        has_varying_divisor(&self.expr)
+    }
+}
+
+fn has_varying_divisor(expr: &Expr) -> bool {
+    use syntax::ast::BinaryOperator::{Divide, Remainder};
+    match &expr.kind {
+        ExprKind::Binary(Divide | Remainder, _, right)
+            if computed::symbols(right).next().is_some() =>
+        {
+            true
+        }
+        ExprKind::Binary(_, left, right) => has_varying_divisor(left) || has_varying_divisor(right),
+        ExprKind::Negate(operand) => has_varying_divisor(operand),
+        _ => false,
+    }
 }
 
 /// An occurrence of a [`SizeConstant`].

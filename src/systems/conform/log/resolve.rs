@@ -164,8 +164,9 @@ impl<'p> Resolver<'p> {
         let program = self.program;
         let mut state = ExactState::default();
         for (name, facts) in &line.state {
-            let Some(relation) =
-                program.relation_named(name).filter(|&id| !program.is_observer(id))
+            let Some(relation) = program
+                .relation_named(name)
+                .filter(|&id| !program.is_observer(id) && !program.serves_connections(id))
             else {
                 let message = format!("`{name}` is no relation of a node");
                 let error = Diagnostic::at(codes::LOG_LINE, line.span, message, "under `state`");
@@ -254,6 +255,12 @@ impl<'p> Resolver<'p> {
         };
 
         let relation = self.program.relation(located.fact.relation);
+        if self.program.serves_connections(located.fact.relation) {
+            let message = format!("`{}` is no relation of the program", relation.name);
+            let error = Diagnostic::at(codes::LOG_LINE, string.span, message, "only for schedules");
+            self.errors.push(error.help("log messages as the rules write them"));
+            return None;
+        }
         if relation.observer {
             let name = &relation.name;
             let message = format!("`{name}` reads several nodes at once, so no node can log it");

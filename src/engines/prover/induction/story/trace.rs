@@ -22,7 +22,8 @@ use crate::translate::{
     AggregateKind, ArrivalKind, ClausalProgram, PredicateId, PredicateKind, predicate_of,
     remembered_message, user_relation,
 };
-use dedalus::program::Program;
+use dedalus::program::connections::WIRE_COLUMNS;
+use dedalus::program::{ConnectionPart, Program};
 use itertools::Itertools as _;
 use smt::instantiation::PartialModel;
 use std::collections::BTreeMap;
@@ -156,6 +157,11 @@ impl TraceWriter<'_, '_> {
                 .inputs
                 .iter()
                 .find(|rule| predicate_of(rule.offer) == predicate);
+            if let Some(rule) = input.filter(|it| self.program.serves_connections(it.offer)) {
+                let verb = if rule.is_fair { "ends" } else { "BREAKS" };
+                texts.push(format!("a connection {verb}"));
+                continue;
+            }
             let prefix = match (input, self.rules[predicate].arrival) {
                 (Some(rule), _) if rule.is_fair => "must ",
                 (_, Some(ArrivalKind::Message)) => "",
@@ -237,12 +243,22 @@ impl TraceWriter<'_, '_> {
             return Some("restarted".to_string());
         }
         let message = remembered_message(self.program, predicate);
-        let relation = message.or_else(|| user_relation(self.program, self.rules, predicate))?;
+        let wire = self.program.relation_ids().find(|&id| {
+            predicate_of(id) == predicate
+                && self.program.connection_part(id) == Some(ConnectionPart::Wire)
+        });
+        let relation =
+            message.or(wire).or_else(|| user_relation(self.program, self.rules, predicate))?;
         let declaration = &self.rules[predicate];
         let location = usize::from(self.has_location(predicate));
         let columns = declaration.classes.iter().zip(row).skip(location);
         let mut values: Vec<String> =
             columns.map(|(&class, &value)| self.printer.name_value(class, value)).collect();
+        if wire.is_some() {
+            let columns = values.split_off(WIRE_COLUMNS).into_iter().map(Some).collect();
+            let fact = self.program.spell_atom(self.program.source_relation(relation), columns);
+            return Some(format!("{fact} from {} on connection {}", values[0], values[1]));
+        }
         if message.is_some() {
             let receiver = values.remove(0);
             let fact = self.program.spell_atom(relation, values.into_iter().map(Some).collect());

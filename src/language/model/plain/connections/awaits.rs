@@ -13,7 +13,7 @@ use super::{Writer, lemma_atoms};
 use crate::tree::build::{Builder, numbered, variable};
 use crate::tree::names::FreshNames;
 use crate::tree::visit::Visit;
-use crate::tree::{Action, Atom, Clause, ItemKind, Literal};
+use crate::tree::{Action, Atom, Clause, ItemKind, Literal, Location};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::plant_bug;
 use dedalus::program::{ConnectionPart, RelationId, RuleOrigin};
@@ -178,14 +178,17 @@ fn write_suspension(
         .map(|suffix| writer.helper(ConnectionPart::Other, timer, suffix, arity));
 
     let mut cancellations = Vec::new();
+    let mut elsewhere = Vec::new();
     for clause in writer.tree.clauses_mut().filter(|clause| clause.head.relation == timer) {
         if clause.action == Action::Cancel {
             cancellations.push(clause.clone());
         } else {
+            elsewhere.extend(restrict_to_own_node(clause));
             clause.action = Action::Derive;
             clause.head.relation = set;
         }
     }
+    writer.tree.append(writer.build.0, elsewhere.into_iter().map(ItemKind::Clause));
 
     redirect_lemmas(writer, timer, set, kept, diagnostics);
 
@@ -210,6 +213,21 @@ fn write_suspension(
         writer.make_durable(kept);
     }
     Suspension { running, held }
+}
+
+/// If the head of a rule names a node that its body does not, lets the rule apply only there.
+/// Returns a copy for all other nodes, at which setting the timer remains a runtime error.
+fn restrict_to_own_node(clause: &mut Clause) -> Option<Clause> {
+    let owner = clause.head.location.term()?.clone();
+    if clause.atoms().iter().any(|it| it.location.is_same_node(&clause.head.location)) {
+        return None;
+    }
+    let build = Builder(clause.head.span);
+    let mut copy = Clause { origin: RuleOrigin::default(), ..clause.clone() };
+    copy.body.push(build.compare(&owner, Comparator::Ne, &TermKind::OwnNode));
+    clause.body.push(build.compare(&owner, Comparator::Eq, &TermKind::OwnNode));
+    clause.head.location = Location::Omitted;
+    Some(copy)
 }
 
 /// Lets `flying` and `sent` read what the written rules do to a timer, whether or not it waits.
