@@ -256,6 +256,25 @@ fn a_serial_node_recovers_before_it_receives() {
 }
 
 #[test]
+fn the_page_breaks_a_connection_and_shows_what_it_loses() {
+    let served = Served::new(&["--timeout=600"]);
+    let text = "nodes a, b; connection a, b; output got; keep got; go(#a)@1;
+        m(#b)@async :- go(); got() :- m();";
+    let shown = |schedule: &str| {
+        let mut request = request(text, json!({ "schedule": schedule }));
+        request["options"] = json!({ "disconnects": "1" });
+        let view = &served.ask(&request)["view"];
+        format!("{} {}", view["state"], view["picture"])
+    };
+
+    let intact = shown("a");
+    assert!(intact.contains(">Break <") && intact.contains(">Deliver <"), "{intact}");
+    let broken = shown("a ; b may connection_break(#b, a)");
+    assert!(broken.contains("BREAKS, losing m") && broken.contains("Drop the lost"), "{broken}");
+    assert!(!broken.contains(">Break <") && !broken.contains("connection_"), "{broken}");
+}
+
+#[test]
 fn mistakes_have_codes() {
     let served = Served::new(&["--timeout=600"]);
     let text = "nodes a, b; p(#a, 0)@1; m(#b, X)@async :- p(X); q(1 / X) :- m(X);";

@@ -456,9 +456,12 @@ fn default_origin(program: &Program, id: RelationId, is_in_protocol: bool) -> Or
         Origin::Missing
     } else if is_supplied {
         Origin::Supplied
-    } else if program.is_connection_event(id) {
-        Origin::Missing
-    } else if is_in_protocol || has_timed_fact || is_blank || relation.kind == RelationKind::Event {
+    } else if is_in_protocol
+        || program.is_connection_event(id)
+        || has_timed_fact
+        || is_blank
+        || relation.kind == RelationKind::Event
+    {
         Origin::Missing
     } else {
         Origin::Defined

@@ -22,7 +22,7 @@ pub struct RoleSize {
     /// inputs. There is at least one: if nothing reads it, the size itself counts, because it still
     /// restricts the networks.
     pub uses: Vec<Span>,
-    /// Whether a constant that is computed from it divides by a number that varies, and so may be 0.
+    /// Whether a constant that is computed from it divides by a number that varies.
     pub can_err: bool,
     /// The `may` rules whose limit it is, as indices into
     /// [`Environment::inputs`](super::Environment::inputs).

@@ -122,6 +122,8 @@ fn step_buttons(
         ul .offers {
             @for (index, offer) in offers.iter().enumerate().take(MAX_LISTED) {
                 @let (verb, text) = button_label(program, offer);
+                @let step = step_receiving(node, &offers, &[index]);
+                @let verb = if is_unread(simulation, &step) { "Drop the lost " } else { verb };
                 li {
                     @if can_batch && !offer.is_input {
                         input type="checkbox" value=(index) aria-label=(format!("Select {text}"));
@@ -132,7 +134,7 @@ fn step_buttons(
                         span .note { "with " (offer.ahead.len()) " ahead of it" }
                     }
                     @if index < MAX_PREVIEWS {
-                        (preview(simulation, inspector, &step_receiving(node, &offers, &[index])))
+                        (preview(simulation, inspector, &step))
                     }
                 }
             }
@@ -169,6 +171,18 @@ fn button_label(program: &Program, offer: &StepOffer) -> (&'static str, String) 
         ("Deliver ", spell_fact(program, fact))
     };
     (verb, visible(&text))
+}
+
+/// Returns whether a step would get a message on a connection that its node no longer reads.
+fn is_unread(simulation: &mut Simulation<'_>, step: &ScheduledStep) -> bool {
+    let program = simulation.program();
+    if step.deliver.iter().all(|it| program.message_on_wire(&it.fact).is_none()) {
+        return false;
+    }
+    let saved = simulation.save();
+    let record = simulation.deliver(step);
+    simulation.rewind(saved);
+    record.is_ok_and(|record| record.written_deliveries(program).is_empty())
 }
 
 fn fault_menu(program: &Program, faults: &[Fault]) -> Html {
