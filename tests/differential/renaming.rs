@@ -68,9 +68,13 @@ fn meaning(file: &Path, text: String) -> Option<String> {
     let unknowns = &model.unknowns;
     let assumed: Vec<String> = unknowns.assumptions.iter().map(ToString::to_string).collect();
     let mut text = format!("{program:?} {unknowns} {assumed:?}");
-    for (start, end) in
-        [("Span {", '}'), ("variables: [", ']'), (" constants: {", '}'), (" constants: [", ']')]
-    {
+    for (start, end) in [
+        ("Span {", '}'),
+        ("variables: [", ']'),
+        (" constants: {", '}'),
+        (" constants: [", ']'),
+        ("RoleSize { constant:", ','),
+    ] {
         let mut pieces = text.split(start);
         let first = pieces.next();
         text = first
