@@ -74,6 +74,8 @@ fn meaning(file: &Path, text: String) -> Option<String> {
         (" constants: {", '}'),
         (" constants: [", ']'),
         ("RoleSize { constant:", ','),
+        // These are positions too, of comparisons that have a `const` on one side only.
+        ("switched_off: {", '}'),
     ] {
         let mut pieces = text.split(start);
         let first = pieces.next();
