@@ -4,6 +4,7 @@ use super::{Aspect, Cube, Destructor, Operand, RelationAspect, tables};
 use crate::translate::{
     AggregateKind, ClausalProgram, PredicateId, PredicateKind, predicate_of, remembered_message,
 };
+use dedalus::program::connections::WIRE_COLUMNS;
 use dedalus::program::{
     ConnectionPart, Expr, HeadTerm, Program, RelationId, Rule, Spelling, Term, VariableId,
 };
@@ -29,7 +30,7 @@ pub(crate) fn is_writable(cube: &Cube, program: &Program, rules: &ClausalProgram
     let mut sides = cube.tests.iter().flat_map(|&(_, left, right)| [left, right]);
     let may_divide_size = tables(cube).any(|(_, predicate)| is_size(predicate))
         && sides.any(|side| matches!(side, Operand::Remainder(..)));
-    // In a lemma, these would mean the messages on connections, and the timers that are running.
+    // In a lemma, these would include the messages on connections, and the timers that wait.
     let is_redirected = |(aspect, predicate): (Aspect, PredicateId)| {
         let relation = RelationId(predicate.0);
         let mut parts = [ConnectionPart::Wire, ConnectionPart::TimerKept].into_iter();
@@ -154,6 +155,15 @@ pub(crate) fn show_atom(
         let sender = columns.remove(0);
         let atom = show_atom(program, rules, (Aspect::Once, predicate_of(message)), columns);
         return if sender == "_" { atom } else { format!("{atom} from {sender}") };
+    }
+
+    if let Some(wire) = program.relation_ids().find(|&id| predicate_of(id) == predicate)
+        && program.connection_part(wire) == Some(ConnectionPart::Wire)
+        && columns[1..=WIRE_COLUMNS].iter().all(|text| text == "_")
+    {
+        columns.drain(1..=WIRE_COLUMNS);
+        let message = predicate_of(program.source_relation(wire));
+        return show_atom(program, rules, (aspect, message), columns);
     }
 
     let width = rules[predicate].sorts.len();

@@ -70,13 +70,16 @@ impl WrittenFact {
     }
 }
 
-/// A lemma that only proofs read.
+/// A lemma that only proofs read, or a part of one. A lemma has several parts if it reads messages
+/// on connections.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Hint {
     /// The literals that it forbids.
     pub cube: Cube,
     /// Where it forbids them.
     pub kind: HintKind,
+    /// The number of the lemma, among those that are hints. Its parts are adjacent.
+    pub lemma: usize,
     /// The position of the declaration.
     pub span: Span,
 }
@@ -160,9 +163,14 @@ pub struct AppliedValuation {
 }
 
 impl Premises {
+    /// Returns the number of lemmas that the hints stand for.
+    pub fn hinted_lemmas(&self) -> usize {
+        self.hints.last().map_or(0, |hint| hint.lemma + 1)
+    }
+
     /// Returns the number of lemmas that no search tests.
     pub fn unsearched_lemmas(&self) -> usize {
-        self.hints.len() + self.untested_lemmas.len()
+        self.hinted_lemmas() + self.untested_lemmas.len()
     }
 
     /// Returns the relations that assumptions, facts with a body, and cubes read.

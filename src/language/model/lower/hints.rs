@@ -5,6 +5,8 @@
 //! a property that searches test. It becomes a [`Cube`], a conjunction of literals, which only the
 //! prover reads.
 
+mod connections;
+
 use super::role_sizes::VariedSizes;
 use crate::plain::Plain;
 use crate::tree::{Atom, ItemKind, Literal, LiteralKind, Location, atoms, positive_atoms};
@@ -44,7 +46,11 @@ pub(super) fn read(
                 ("lemma", add_hint(program, plain, sizes, body, *kind, item.source))
             }
             ItemKind::Rank(name, columns, body) => {
-                ("rank", add_rank(program, plain, sizes, name, columns, body))
+                let result = connections::cases(program, body).and_then(|cases| {
+                    let add = |case| add_rank(program, plain, sizes, name, columns, case);
+                    cases.iter().map(Vec::as_slice).try_for_each(add)
+                });
+                ("rank", result)
             }
             ItemKind::Lemma(body) => {
                 let head = lemmas.next().expect("each lemma has a rule").head;
@@ -72,13 +78,24 @@ fn add_hint(
     kind: HintKind,
     span: Span,
 ) -> Result<(), HintError> {
-    let cube = HintReader { kind, ..HintReader::new(program, plain, sizes) }.cube(body)?;
-
-    let has_negation = !cube.absent.is_empty() || !cube.unless.is_empty();
-    if has_negation && kind == HintKind::Runs {
-        return reject(span, "with `earlier`, move negations and comparisons of tuples into rules");
+    let lemma = program.premises.hinted_lemmas();
+    let mut hints = Vec::new();
+    for case in connections::cases(program, body)? {
+        let cube = HintReader { kind, ..HintReader::new(program, plain, sizes) }.cube(&case)?;
+        let has_negation = !cube.absent.is_empty() || !cube.unless.is_empty();
+        if has_negation && kind == HintKind::Runs {
+            let help = "with `earlier`, move negations and comparisons of tuples into rules";
+            return reject(span, help);
+        }
+        hints.push(Hint { cube, kind, lemma, span });
     }
-    program.premises.hints.push(Hint { cube, kind, span });
+
+    for cube in connections::bypasses(program, body) {
+        if program.premises.hints.iter().all(|hint| hint.cube != cube) {
+            program.premises.hints.push(Hint { cube, kind: HintKind::States, lemma, span });
+        }
+    }
+    program.premises.hints.extend(hints);
     Ok(())
 }
 

@@ -16,9 +16,7 @@ mod messages;
 
 use crate::lower::Context;
 use crate::tree::build::{Builder, variable};
-use crate::tree::{
-    Action, Atom, Item, ItemKind, Literal, RelationEntry, Relations, Tree, atoms_mut,
-};
+use crate::tree::{Action, Atom, Item, ItemKind, Literal, RelationEntry, Relations, Tree};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::connections::Connections;
 use dedalus::program::{ConnectionPart, HelperKind, RelationId};
@@ -132,15 +130,6 @@ fn built_in(
     let error = Diagnostic::at(codes::WRONG_CONNECTION, entry.span, message, "expected two");
     diagnostics.push(error.help(format!("write `{name}(Peer, _)` if the number does not matter")));
     None
-}
-
-/// Iterates over the atoms of the lemmas about states, and of the ranks.
-fn lemma_atoms(tree: &mut Tree) -> impl Iterator<Item = &mut Atom> {
-    let bodies = tree.items.iter_mut().filter_map(|item| match &mut item.kind {
-        ItemKind::Hint(_, body) | ItemKind::Rank(_, _, body) => Some(body),
-        _ => None,
-    });
-    bodies.flat_map(|body| atoms_mut(body))
 }
 
 /// Appends rules to a tree. In all of them, `P` is the peer and `E` the number of a connection.

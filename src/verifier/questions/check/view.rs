@@ -243,7 +243,7 @@ fn goal_rows(case: &CheckCase<'_>) -> AnswerRows {
             [view::property(program, property, &describe_status(case, goal))],
         );
     }
-    let unchecked = program.premises.hints.len();
+    let unchecked = program.premises.hinted_lemmas();
     if unchecked > 0 {
         let text =
             format!("{unchecked} not checked, because only `prove` reads lemmas about states");

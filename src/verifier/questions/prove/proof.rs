@@ -8,7 +8,7 @@ use crate::view;
 use crate::view::hypotheses::Hypotheses;
 use classifier::{Analysis, Theorem};
 use dedalus::diagnostic::Diagnostic;
-use dedalus::program::Program;
+use dedalus::program::{Hint, Program};
 use dedalus::source::{SourceMap, Span};
 use explorer::reduction::Reductions;
 use itertools::Itertools as _;
@@ -135,9 +135,28 @@ impl<'a> ProveCase<'a> {
     /// Iterates over the lemmas that only the prover reads, each with the result of the latest
     /// attempt at it.
     pub fn hints(&self) -> impl Iterator<Item = (Span, Option<&'a HintStatus>)> {
+        self.weakest_parts().into_iter().map(|(hint, status)| (hint.span, status))
+    }
+
+    /// Iterates over all parts of these lemmas.
+    pub(crate) fn hint_parts(&self) -> impl Iterator<Item = (&'a Hint, Option<&'a HintStatus>)> {
         let found = self.found;
         let hints = self.program.premises.hints.iter().enumerate();
-        hints.map(move |(index, hint)| (hint.span, found.hint_status(index)))
+        hints.map(move |(index, hint)| (hint, found.hint_status(index)))
+    }
+
+    /// Returns the part of each of these lemmas that is farthest from a proof.
+    pub(crate) fn weakest_parts(&self) -> Vec<(&'a Hint, Option<&'a HintStatus>)> {
+        let progress = |&(_, status): &(&Hint, Option<&HintStatus>)| match status {
+            Some(HintStatus::False(_)) => 0,
+            Some(HintStatus::NotInductive(_)) => 1,
+            Some(HintStatus::Unknown(_)) => 2,
+            Some(HintStatus::Unchecked) | None => 3,
+            Some(HintStatus::Conditional) => 4,
+            Some(HintStatus::Proved(_)) => 5,
+        };
+        let lemmas = self.hint_parts().chunk_by(|(hint, _)| hint.lemma);
+        lemmas.into_iter().filter_map(|(_, parts)| parts.min_by_key(progress)).collect()
     }
 
     /// Returns the number of lemmas that are no goals, and have no proof.
@@ -150,7 +169,7 @@ impl<'a> ProveCase<'a> {
     /// Returns what the proved [hints](Self::hints) assume, and the proved goals do not.
     pub(crate) fn further_assumptions_of_hints(&self) -> BTreeSet<Restriction> {
         let mut restrictions = BTreeSet::new();
-        for (_, status) in self.hints() {
+        for (_, status) in self.hint_parts() {
             if let Some(HintStatus::Proved(assumptions)) = status {
                 restrictions
                     .extend(restriction::of_proof(self.program, assumptions.iter().cloned()));

@@ -301,10 +301,11 @@ fn false_lemma_part<'a>(proof: &ProveCase<'a>) -> Option<DocumentPart<'a>> {
         return None;
     }
     let refuting = proof.found.false_lemma.as_ref().map_or(0, |&(index, _)| index);
-    let (span, run) = proof.hints().skip(refuting).find_map(|(span, status)| match status? {
-        HintStatus::False(run) => Some((span, run)),
-        _ => None,
-    })?;
+    let (span, run) =
+        proof.hint_parts().skip(refuting).find_map(|(hint, status)| match status? {
+            HintStatus::False(run) => Some((hint.span, run)),
+            _ => None,
+        })?;
     let place = proof.sources.file_and_line(span);
     let instance =
         run.instance.as_ref().map(|text| format!(", on the instance `{text}`")).unwrap_or_default();

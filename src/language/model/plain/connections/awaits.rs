@@ -7,13 +7,13 @@
 //! The written rules then only say whether the timer is *running*. It is set for the engines while
 //! it is running, and no request holds it up.
 
+use super::Writer;
 use super::lifecycle::Lifecycle;
 use super::messages::Wire;
-use super::{Writer, lemma_atoms};
 use crate::tree::build::{Builder, numbered, variable};
 use crate::tree::names::FreshNames;
 use crate::tree::visit::Visit;
-use crate::tree::{Action, Atom, Clause, ItemKind, Literal, Location};
+use crate::tree::{Action, Atom, Clause, ItemKind, Literal, Location, Tree, atoms_mut};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::plant_bug;
 use dedalus::program::{ConnectionPart, RelationId, RuleOrigin};
@@ -60,8 +60,7 @@ pub(super) fn write(
     for (declared, span) in checked.collect_vec() {
         writer.build = Builder(span);
         let timer = declared.timer.relation;
-        let suspension =
-            *timers.entry(timer).or_insert_with(|| write_suspension(writer, timer, diagnostics));
+        let suspension = *timers.entry(timer).or_insert_with(|| write_suspension(writer, timer));
         let arity = 3 + declared.wire.arity;
         let receipt = writer.helper(ConnectionPart::Receipt, declared.wire.message, "done", arity);
         write_asker(writer, lifecycle, &declared, receipt, suspension);
@@ -166,11 +165,7 @@ fn in_duration(writer: &Writer<'_>, timer: &Name) -> Option<Span> {
 }
 
 /// Redirects the rules that set a timer, and adds those that keep it running.
-fn write_suspension(
-    writer: &mut Writer<'_>,
-    timer: RelationId,
-    diagnostics: &mut Vec<Diagnostic>,
-) -> Suspension {
+fn write_suspension(writer: &mut Writer<'_>, timer: RelationId) -> Suspension {
     let arity = writer.tree.relations[timer].arity;
     let set = writer.helper(ConnectionPart::TimerSet, timer, "set", arity);
     let kept = writer.helper(ConnectionPart::TimerKept, timer, "kept", arity);
@@ -190,7 +185,7 @@ fn write_suspension(
     }
     writer.tree.append(writer.build.0, elsewhere.into_iter().map(ItemKind::Clause));
 
-    redirect_lemmas(writer, timer, set, kept, diagnostics);
+    redirect_lemmas(writer.tree, timer, kept);
 
     let row = numbered("X", arity);
     let [fires, is_held, is_kept, is_running, is_set] =
@@ -230,24 +225,16 @@ fn restrict_to_own_node(clause: &mut Clause) -> Option<Clause> {
     Some(copy)
 }
 
-/// Lets `flying` and `sent` read what the written rules do to a timer, whether or not it waits.
-fn redirect_lemmas(
-    writer: &mut Writer<'_>,
-    timer: RelationId,
-    set: RelationId,
-    kept: RelationId,
-    diagnostics: &mut Vec<Diagnostic>,
-) {
-    for atom in lemma_atoms(writer.tree).filter(|atom| atom.relation == timer) {
-        (atom.aspect, atom.relation) = match atom.aspect {
-            Aspect::Flying => (Aspect::Kept, kept),
-            Aspect::Sent => (Aspect::Ever, set),
-            _ => continue,
-        };
-        if atom.stamp.take().is_some() {
-            let message = "a lemma cannot say when a timer with `awaits` was set";
-            let error = Diagnostic::at(codes::WRONG_REQUEST, atom.span, message, "not allowed");
-            diagnostics.push(error.help("remove `from` and `at`"));
+/// Lets `flying` in lemmas and ranks say that a timer is set, whether or not it waits.
+fn redirect_lemmas(tree: &mut Tree, timer: RelationId, kept: RelationId) {
+    let bodies = tree.items.iter_mut().filter_map(|item| match &mut item.kind {
+        ItemKind::Hint(_, body) | ItemKind::Rank(_, _, body) => Some(body),
+        _ => None,
+    });
+    for atom in bodies.flat_map(|body| atoms_mut(body)) {
+        if atom.relation == timer && atom.aspect == Aspect::Flying {
+            atom.aspect = Aspect::Kept;
+            atom.relation = kept;
         }
     }
 }

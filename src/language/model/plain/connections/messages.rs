@@ -10,19 +10,18 @@
 //!
 //! `add_on` is the *wire* of the message. An end is `serial`, so a step has at most one such fact.
 
+use super::Writer;
 use super::lifecycle::Lifecycle;
-use super::{Writer, lemma_atoms};
 use crate::lower::head::broadcast_warning;
 use crate::resolve::ConstDefinitions;
 use crate::tree::build::{Builder, numbered, variable};
 use crate::tree::names::FreshNames;
 use crate::tree::visit::Visit;
 use crate::tree::{Action, Clause, ItemKind, Location, Relations};
-use dedalus::diagnostic::{Diagnostic, codes};
+use dedalus::diagnostic::Diagnostic;
 use dedalus::program::connections::WIRE_COLUMNS;
 use dedalus::program::{ConnectionPart, RelationId};
 use itertools::Itertools;
-use syntax::aspect::Aspect;
 use syntax::ast::{Declaration, Term, TermKind};
 
 /// The helpers of a message that can travel on a connection.
@@ -78,31 +77,7 @@ pub(super) fn write(
             redirect(clause, wire.outbox, &mut writer.tree.relations, diagnostics);
         }
     }
-    redirect_lemmas(writer, &wires, diagnostics);
     wires
-}
-
-/// Lets `flying` and `sent` read the wires. They would miss the copies that take no connection, so
-/// a rule that evidently sends such copies is an error.
-fn redirect_lemmas(writer: &mut Writer<'_>, wires: &[Wire], diagnostics: &mut Vec<Diagnostic>) {
-    let written = writer.tree.items[..writer.written_items].iter();
-    let unconnected = Vec::from_iter(written.filter_map(|item| match &item.kind {
-        ItemKind::Clause(it) if it.action == Action::Send => Some((it.head.relation, it.head.span)),
-        _ => None,
-    }));
-
-    for atom in lemma_atoms(writer.tree) {
-        let wire = wires.iter().find(|wire| wire.message == atom.relation);
-        let (Aspect::Flying | Aspect::Sent, Some(wire)) = (atom.aspect, wire) else { continue };
-        if let Some(&(_, rule)) = unconnected.iter().find(|&&(it, _)| it == wire.message) {
-            let message = "a lemma cannot read a message that travels both on and off connections";
-            let error = Diagnostic::at(codes::WRONG_CONNECTION, atom.span, message, "read here");
-            diagnostics.push(error.with_label(rule, "takes none").help("use two relations"));
-        }
-        let any = TermKind::Anonymous.argument(atom.name_span);
-        atom.relation = wire.wire;
-        atom.columns.splice(0..0, vec![any; WIRE_COLUMNS]);
-    }
 }
 
 /// Returns whether a rule sends, and its addressee may be another node that is one of the `ends`.

@@ -164,9 +164,9 @@ fn is_news(proof: &ProveCase<'_>, index: usize) -> bool {
 fn hint_rows(proof: &ProveCase<'_>) -> Vec<LabeledRow> {
     let mut rows = Vec::new();
     let [mut proved, mut conditional, mut unchecked] = [0; 3];
-    for (hint, (span, finding)) in proof.program.premises.hints.iter().zip(proof.hints()) {
+    for (hint, finding) in proof.weakest_parts() {
         let mut add_row = |status| {
-            rows.push(LabeledRow::new("lemma", Text::place(proof.sources, span).and(status)));
+            rows.push(LabeledRow::new("lemma", Text::place(proof.sources, hint.span).and(status)));
         };
         match finding {
             Some(HintStatus::Proved(_)) => proved += 1,
