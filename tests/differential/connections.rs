@@ -154,7 +154,9 @@ fn the_comparison_notices_bugs_in_the_lowering() {
 fn check_proofs(seed: u64, tally: &mut Tally) -> Result<(), String> {
     let Sample { mut program, flags } = sample(seed);
     program.faults.crashes = 0;
-    program.faulty = program.faulty.filter(|_| program.faults.restarts > 0);
+    if program.faults.restarts == 0 {
+        program.faulty = None;
+    }
     let Some(Runs { stored, .. }) = explore(&instance(&program), MAX_TRANSITIONS) else {
         return Ok(());
     };

@@ -111,7 +111,7 @@ impl StepRecord {
     pub fn as_read(&self, program: &Program, delivered: &Fact) -> Option<Fact> {
         let is_read = program.connection_part(delivered.relation).is_none()
             || self.connection_facts(program, ConnectionPart::Reads).next().is_some();
-        program.as_written(delivered).filter(|_| is_read)
+        if is_read { program.as_written(delivered) } else { None }
     }
 
     /// Returns the deliveries [as they are read](Self::as_read).

@@ -86,7 +86,9 @@ impl<'p> Connections<'p> {
         for (peer, end) in self.ends_of(node) {
             let mut numbers = &end.given_up - &end.closed;
             numbers.retain(|&number| !self.are_exclusive || number == end.newest);
-            numbers.extend(end.open().filter(|_| end.has_peer_crashed));
+            if end.has_peer_crashed {
+                numbers.extend(end.open());
+            }
             numbers.extend(end.is_refused.then_some(end.newest));
             notices.extend(numbers.into_iter().map(|connection| DrivenTrigger::Notice {
                 peer: node_name(self.program, peer),

@@ -186,7 +186,9 @@ impl Generator {
         let mut body = vec![Literal::Positive(trigger)];
         let flag = self.new_flag(node);
         self.act(&flag, &body, first);
-        if let Some(guard) = self.guard(node).filter(|_| self.one_in(2)) {
+        if let Some(guard) = self.guard(node)
+            && self.one_in(2)
+        {
             body.push(guard);
             let guarded = self.new_flag(node);
             self.act(&guarded, &body, first + 1);
@@ -226,7 +228,9 @@ impl Generator {
         }
 
         for node in 0..self.program.nodes {
-            if let Some(peer) = self.peer(node).filter(|_| !self.one_in(4)) {
+            if let Some(peer) = self.peer(node)
+                && !self.one_in(4)
+            {
                 let number = if self.one_in(4) { Term::Integer(0) } else { Term::Anonymous };
                 self.handle(atom(DISCONNECTED, node, [Term::Node(peer), number]), node, 0);
             }

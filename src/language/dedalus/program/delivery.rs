@@ -144,7 +144,7 @@ impl Program {
 
     /// Returns the [channel](Self::channel) of a relation, if all its messages have the same.
     pub fn only_channel(&self, relation: RelationId) -> Option<u32> {
-        self.connection(relation).filter(|_| !self.has_lanes(relation))
+        if self.has_lanes(relation) { None } else { self.connection(relation) }
     }
 
     /// Returns the first [channel](Self::channel) on which messages of a relation can travel, or

@@ -33,7 +33,7 @@ pub(super) fn read(
             .ends
             .each_ref()
             .map(|end| end_of(end, program, constants, context, diagnostics));
-        if let Some(ConnectionEnd::Node(_)) = a.filter(|_| a == b) {
+        if a == b && matches!(a, Some(ConnectionEnd::Node(_))) {
             let message = "a node has no connection to itself";
             let span = connection.ends[1].span;
             let error = Diagnostic::at(codes::WRONG_CONNECTION, span, message, "the same node");

@@ -112,8 +112,11 @@ impl<'a> Dependence<'a> {
 
     fn apply(self, operator: BinaryOperator, right: Self) -> Self {
         let bases = &self.bases | &right.bases;
+        if bases.len() > 1 {
+            return Dependence { bases, linear: None };
+        }
         let apply = |left, right| apply_operator(operator, left, right).ok();
-        let operands = self.linear.zip(right.linear).filter(|_| bases.len() <= 1);
+        let operands = self.linear.zip(right.linear);
         let linear = operands.and_then(|operands| match (operator, operands) {
             (_, ((0, left), (0, right))) => Some((0, apply(left, right)?)),
             (BinaryOperator::Add | BinaryOperator::Subtract, (left, right)) => {

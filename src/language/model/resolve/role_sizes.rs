@@ -38,6 +38,11 @@ pub(crate) struct ComputedSize {
 }
 
 impl ComputedSize {
+    /// Iterates over the varying constants that it reads.
+    pub(crate) fn operands(&self) -> impl Iterator<Item = &str> {
+        computed::symbols(&self.expr)
+    }
+
     /// Returns whether it divides by something that varies.
     pub(crate) fn can_err(&self) -> bool {
         has_varying_divisor(&self.expr)

@@ -128,8 +128,10 @@ impl<'p> Resolver<'p> {
         let says_more = line.fact_lists().next().is_some()
             || line.ending.is_some()
             || line.step_label.is_some();
-        let field = line.disconnected.as_ref();
-        let name = match field.filter(|_| program.connections().is_some() || !says_more)? {
+        if program.connections().is_none() && says_more {
+            return None;
+        }
+        let name = match line.disconnected.as_ref()? {
             Ok(name) => name,
             Err(error) => {
                 self.errors.push(Diagnostic::clone(error));

@@ -190,7 +190,9 @@ fn describe(failure: &Counterexample) -> String {
     for step in failure.runs.schedules().iter().flat_map(|run| run.steps()) {
         let node = program.show_node(step.node);
         let message = |to| format!("a message from {node} to {}", program.show_node(to));
-        if let Some(offer) = step.input.as_ref().filter(|_| step.disconnects(program)) {
+        if let Some(offer) = &step.input
+            && step.disconnects(program)
+        {
             let peer = program.show_value(offer.values[0]);
             faults.push(format!("the connection between {node} and {peer} breaks"));
         }

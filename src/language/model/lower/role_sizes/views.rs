@@ -21,7 +21,6 @@ use dedalus::program::{
 use dedalus::source::Span;
 use std::collections::{BTreeMap, BTreeSet};
 use syntax::ast::{self, ExprKind};
-use syntax::visit::read::{Part, Visitor};
 
 /// The stratum of the views. Only inputs are below it, and all other derived relations above.
 const VIEW_STRATUM: usize = 1;
@@ -52,14 +51,9 @@ pub(super) fn add(
     }
     program.premises.sizes = sizes;
 
-    for ComputedSize { name, expr } in definitions.computed_sizes.iter().rev() {
-        if read.contains(name.as_str()) {
-            Visitor(|part| {
-                if let Part::Term(term, _) = part {
-                    read.extend(term.symbol());
-                }
-            })
-            .expr(expr);
+    for computed in definitions.computed_sizes.iter().rev() {
+        if read.contains(computed.name.as_str()) {
+            read.extend(computed.operands());
         }
     }
     for computed in definitions.computed_sizes.iter().filter(|it| read.contains(it.name.as_str())) {

@@ -84,8 +84,9 @@ impl LogGuide<'_> {
         extras.extend(self.likely_timers(state, &base).into_iter().take(MAX_TIMERS));
         let mut steps = vec![base.clone()];
         steps.extend(extras.into_iter().map(|extra| base.also_receiving(&[extra])));
-
-        steps.extend(as_logged.filter(|_| self.system.lines[line].has_disconnected));
+        if self.system.lines[line].has_disconnected {
+            steps.extend(as_logged);
+        }
 
         let node = &state.nodes[base.node];
         let mut attempts = Vec::new();

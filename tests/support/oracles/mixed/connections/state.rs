@@ -126,7 +126,9 @@ impl State {
             }
 
             let mut broken = end.broken.clone();
-            broken.extend((0..=end.newest).filter(|_| end.knows_of_crash));
+            if end.knows_of_crash {
+                broken.extend(0..=end.newest);
+            }
             events.extend(broken.into_iter().filter(is_read).map(|it| Event::Stop((peer, it))));
             events.extend(end.unread.difference(&end.closed).map(|&it| Event::Tell((peer, it))));
             if self.crashed.contains(&peer) && !end.knows_of_crash {
@@ -293,7 +295,9 @@ impl State {
     ) {
         let end = self.end(node, peer);
         end.is_refused |= end.knows_of_crash && end.closed.contains(&number) && !written.is_empty();
-        if let Some(awaits) = links.awaits.filter(|_| !end.unread.contains(&number)) {
+        if let Some(awaits) = links.awaits
+            && !end.unread.contains(&number)
+        {
             let asked = written.iter().filter(|fact| fact.relation == awaits.request).cloned();
             end.requests.extend(asked.map(|fact| Request { number, fact, phase: Phase::Sent }));
         }
