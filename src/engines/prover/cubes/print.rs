@@ -120,13 +120,15 @@ fn show_scope(
             Destructor::Entry => format!("at({}, {}) == {}", texts[0], texts[1], texts[2]),
         });
     }
-    for negated in &cube.absent {
+    let negations = cube.absent.iter().map(|negated| {
         let ((_, predicate), _) = negated;
-        literals.push(match program.size_constant(RelationId(predicate.0)) {
+        match program.size_constant(RelationId(predicate.0)) {
             Some(_) => format!("notin ({})", atom(negated)),
             None => format!("notin {}", atom(negated)),
-        });
-    }
+        }
+    });
+    // A message and its wire have the same text.
+    literals.extend(negations.dedup());
     for (comparator, left, right) in &cube.tests {
         literals.push(format!("{} {comparator} {}", operand(left), operand(right)));
     }

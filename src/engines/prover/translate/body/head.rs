@@ -19,7 +19,7 @@ use crate::translate::rules::{
 use crate::translate::sorts::{ClassIndex, NODES};
 use crate::translate::untranslated::TranslationError;
 use dedalus::program::rule::AggregateFunction;
-use dedalus::program::{Aggregate, Destination, Expr, HeadTerm, RuleKind};
+use dedalus::program::{Aggregate, ConnectionPart, Destination, Expr, HeadTerm, RuleKind};
 use smt::terms::{SmtTerm, Sort};
 
 /// An aggregate in a head.
@@ -180,9 +180,7 @@ impl ClauseBuilder<'_, '_> {
         if self.viewpoint == Viewpoint::Observer || !value.is_variable() {
             return None;
         }
-        if self.rule.kind == RuleKind::Async
-            && self.translator.needs_whole_values(self.rule.head.relation)
-        {
+        if self.sends_whole_values() {
             return None;
         }
         let index = self.literals.iter().position(|literal| {
@@ -201,6 +199,20 @@ impl ClauseBuilder<'_, '_> {
         } else {
             None
         }
+    }
+
+    /// Whether the rule sends a message of which a lemma reads the values as they are derived. On
+    /// its way to a connection, these are the parts of the outbox, which are passed on one by one.
+    fn sends_whole_values(&self) -> bool {
+        let program = self.translator.program;
+        let head = self.rule.head.relation;
+        let is_outbox = |id| program.connection_part(id) == Some(ConnectionPart::Outbox);
+        if is_outbox(head) {
+            return self.translator.needs_whole_values(program.source_relation(head));
+        }
+        self.rule.kind == RuleKind::Async
+            && !self.rule.reads().any(is_outbox)
+            && self.translator.needs_whole_values(head)
     }
 
     fn count_occurrences(&self, variable: &SmtTerm, head_row: &[SmtTerm]) -> usize {

@@ -124,6 +124,10 @@ fn check(
     } else if let Some(clause) = writer.tree.clauses().find(derives) {
         let message = format!("this rule derives `{name}`, which awaits an answer");
         (clause.head.span, message, "set the timer with `@async`, and derive another relation")
+    } else if let Some(span) = writer.tree.relations[relation].given.position() {
+        // The rules would take such a fact for the firing of the timer.
+        let message = format!("`{name}` awaits an answer, so it cannot be given as a fact");
+        (span, message, "set the timer with `@async`, and give a fact of another relation")
     } else if let Some(span) = in_duration(writer, name) {
         let message = format!("`{name}` awaits an answer, so it has no duration");
         (span, message, "remove `awaits` or the `<`")
