@@ -2,7 +2,7 @@
 //!
 //! This is the last form that all instances of a program share. To get here:
 //!
-//! 1. [`premises`], [`connections`] and [`offers`] encode the remaining kinds of item as rules.
+//! 1. [`connections`], [`premises`] and [`offers`] encode the remaining kinds of item as rules.
 //! 2. [`numbering`] gives the relations the numbers that they have in the checked program.
 //! 3. [`environment`] reads timers, inputs and history.
 //! 4. [`location`], [`observers`] and [`unlocated`] find where each body is evaluated: by one node
@@ -81,8 +81,9 @@ impl Plain {
                 clause.origin.is_ready_made = context.files.is_ready_made(item.source.file);
             }
         }
-        let premises = premises::encode(&mut tree, readings, diagnostics);
+        // Connections come first, so that their events are derived relations for all that follows.
         let connections = connections::encode(&mut tree, context, diagnostics);
+        let premises = premises::encode(&mut tree, readings, diagnostics);
         offers::encode(&mut tree);
 
         let mut plain = numbering::number(tree, premises, &context.options.late_inputs);

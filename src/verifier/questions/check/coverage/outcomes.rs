@@ -6,7 +6,7 @@ use crate::check::vacuous::rules::{is_off_on_purpose, switched_off_relations};
 use classifier::classify::persistence_rule;
 use classifier::recurrence::Recurrence;
 use dedalus::program::placement::possible_locations;
-use dedalus::program::{Program, RelationId, Rule, RuleKind, Spelling};
+use dedalus::program::{ConnectionPart, Program, RelationId, Rule, RuleKind, Spelling};
 use dedalus::source::Span;
 use itertools::Itertools;
 use verify::answer::{GoalCoverage, UntestedGoal};
@@ -120,7 +120,8 @@ fn may_be_drained(subject: &Subject<'_>, outputs: &[RelationId], recurrence: &Re
         && subject.truths(&Vec::from_iter(probes)).iter().any(|&truth| truth != BodyTruth::Never)
 }
 
-/// Returns what may hold forever, given that limited inputs and constant `once` rules stop.
+/// Returns what may hold forever, given that limited inputs and constant `once` rules stop, and
+/// that a timer fires only once, however long it waits.
 pub(super) fn recurrence(subject: &Subject<'_>) -> Recurrence {
     let program = subject.program;
     let is_static = program.static_relations();
@@ -128,7 +129,9 @@ pub(super) fn recurrence(subject: &Subject<'_>) -> Recurrence {
         let is_limited =
             |offer| program.may_rules().any(|it| it.offer == offer && it.limit.is_some());
         let has_static_body = rule.positive.iter().all(|atom| is_static[atom.relation]);
-        is_limited(rule.head.relation) || program.sends_once(rule) && has_static_body
+        let is_waiting =
+            program.connection_part(rule.head.relation) == Some(ConnectionPart::TimerKept);
+        is_limited(rule.head.relation) || is_waiting || program.sends_once(rule) && has_static_body
     };
     Recurrence::with_ending_rules(program, &subject.analysis.dependencies, ends)
 }
