@@ -197,6 +197,8 @@ pub enum StepError {
     Crashed,
     /// The step has a crash and another fault (semantics §5).
     FaultBesideCrash,
+    /// The step has an omission or a duplication, although the program has connections.
+    FaultBesideConnections,
     /// A fault loses a message on a connection, but not one that the step writes behind it.
     GapInConnection,
     /// The step delivers several messages to a node that receives one at a time.
@@ -583,6 +585,10 @@ impl<'p> Simulation<'p> {
         }
         if step.faults.len() > 1 && step.faults.iter().any(Fault::is_crash) {
             return Err(StepError::FaultBesideCrash);
+        }
+        let has_connections = self.program.connections().is_some();
+        if step.faults.iter().any(|fault| !fault.kind().applies(has_connections)) {
+            return Err(StepError::FaultBesideConnections);
         }
 
         let copies = step

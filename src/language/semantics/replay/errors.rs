@@ -79,6 +79,9 @@ impl ImpossibleStep {
             StepError::FaultBesideCrash => {
                 format!("{place} has a crash, so it cannot have another fault")
             }
+            StepError::FaultBesideConnections => {
+                format!("{place} has an omission or a duplication, but the program has connections")
+            }
             StepError::GapInConnection => {
                 format!("{place} loses a message on a connection, but not those behind it")
             }
@@ -148,6 +151,8 @@ impl ImpossibleStep {
                 "move the other fault to an earlier step; `crash{m(#b)}` says which messages the \
                  crash loses",
             ),
+            StepError::FaultBesideConnections => error(codes::IMPOSSIBLE_STEP)
+                .help("a connection neither skips nor repeats a message, so remove the fault"),
             StepError::GapInConnection => error(codes::IMPOSSIBLE_STEP)
                 .help("a connection loses only a suffix, so let the crash lose the others too"),
             StepError::Recovering => error(codes::IMPOSSIBLE_STEP).help(format!(

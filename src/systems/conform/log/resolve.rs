@@ -40,7 +40,13 @@ pub(super) fn steps(
             && latest.label == label
             && steps[latest.index].ending.is_none()
         {
-            merge(program, &mut steps[latest.index], step);
+            let earlier = &mut steps[latest.index];
+            if earlier.disconnected.zip(step.disconnected).is_some_and(|(a, b)| a != b) {
+                let message = "one step cannot have `disconnected` about two peers";
+                let error = Diagnostic::at(codes::LOG_LINE, line.span, message, "the second peer");
+                resolver.errors.push(error.help("give this line a `step` of its own"));
+            }
+            merge(program, earlier, step);
         } else {
             latest_steps.insert(step.node, LatestStep { index: steps.len(), label });
             steps.push(step);

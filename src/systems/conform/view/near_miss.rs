@@ -90,6 +90,7 @@ impl Comparison<'_> {
             StepError::NotInFlight { .. }
             | StepError::SeveralSenders { .. }
             | StepError::FaultBesideCrash
+            | StepError::FaultBesideConnections
             | StepError::GapInConnection
             | StepError::Eval(_)
             | StepError::Observe(_) => return None,

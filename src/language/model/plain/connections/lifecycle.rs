@@ -283,14 +283,10 @@ impl Lifecycle {
         if let Some(connected) = connected {
             writer.derive(writer.about_connection(connected), [writes.holds()]);
         }
-        let event = match disconnected {
-            Some(disconnected) => {
-                writer.derive(writer.about_connection(disconnected), [told.holds()]);
-                self.write_refusals(writer, disconnected, wires);
-                disconnected
-            }
-            None => self.told,
-        };
+        // Logs and traces have the event even if no rule reads it.
+        let event = disconnected.unwrap_or_else(|| writer.shared("ended", 2));
+        writer.derive(writer.about_connection(event), [told.holds()]);
+        self.write_refusals(writer, event, wires);
         let summary = writer.helper(ConnectionPart::Event, writer.peers, "event", 1);
         writer.derive(writer.atom(summary, &["P"]), [writer.atom(event, &["P", "_"]).holds()]);
     }
