@@ -369,6 +369,15 @@
          (or (ask (in d a)) (exists ((e Element)) (and (ask (in e a)) (not (in e b))))))
   :pattern ((matters a) (matters b) (in d b)) :weight 4)) :named proper-subsets-are-smaller))
 
+; The sizes of disjoint sets add up. These two are only for programs that add or subtract counts.
+(assert (! (forall ((a Set) (b Set) (u Set))
+  (! (=> (> (size u) (+ (size a) (size b))) (exists ((e Element)) (and (ask (in e u)) (not (in e a)) (not (in e b)))))
+  :pattern ((matters u) (size a) (size b) (in-one-order a b)) :weight 32)) :named unions-are-not-larger))
+(assert (! (forall ((a Set) (b Set) (u Set))
+  (! (=> (< (size u) (+ (size a) (size b)))
+         (exists ((d Element)) (or (and (ask (in d a)) (ask (in d b))) (and (or (ask (in d a)) (ask (in d b))) (not (in d u))))))
+  :pattern ((matters a) (matters b) (size u) (in-one-order a b)) :weight 32)) :named unions-are-not-smaller))
+
 (assert (! (forall ((a Set) (b Set))
   (! (=> (not (= (sum a) (sum b)))
          (exists ((e Element)) (or (and (ask (in e a)) (not (in e b))) (and (ask (in e b)) (not (in e a))))))

@@ -24,7 +24,7 @@ use semantics::budget::Budget;
 use std::collections::BTreeMap;
 use support::generators::proof_samples::{Sample, sample};
 use support::generators::short_forms::short_forms;
-use support::generators::{proof_samples, replicas, seals, services};
+use support::generators::{counting, proof_samples, replicas, seals, services};
 use support::seeds;
 use verify::problem::Goals;
 use verify::{Goal, GoalStatus, Plan, Problem, decide};
@@ -56,7 +56,17 @@ const BY_CATCH_UP: &str = r#""by":"catch_up""#;
 
 /// Mistakes in the axioms: a part of the theory, what replaces it, and a program that it makes
 /// wrong.
-const MISTAKES: [(&str, &str, &str); 8] = [
+const MISTAKES: [(&str, &str, &str); 10] = [
+    (
+        "(> (size u) (+ (size a) (size b)))",
+        "(>= (size u) (+ (size a) (size b)))",
+        proof_samples::PARTITION,
+    ),
+    (
+        "(< (size u) (+ (size a) (size b)))",
+        "(<= (size u) (+ (size a) (size b)))",
+        proof_samples::PARTITION,
+    ),
     (
         "(> (+ (size a) (size b)) (size u))",
         "(>= (+ (size a) (size b)) (size u))",
@@ -381,6 +391,12 @@ fn no_search_refutes_what_is_proved_of_terms_for_sets() {
 #[cfg_attr(not(feature = "z3"), ignore = "needs Z3")]
 fn no_search_refutes_what_is_proved_of_services() {
     compare_family(services::sample, 500_000, "the state settles", 10);
+}
+
+#[test]
+#[cfg_attr(not(feature = "z3"), ignore = "needs Z3")]
+fn no_search_refutes_what_is_proved_of_ranges_counts_and_cursors() {
+    compare_family(counting::sample, 600_000, "programs with a proof", 8);
 }
 
 /// Asserts that runs and searches of a sample both show the mistake if `wrong` replaces `right` in

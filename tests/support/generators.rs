@@ -7,6 +7,7 @@
 //! that fails.
 
 pub mod connections;
+pub mod counting;
 pub mod edge_cases;
 pub mod event_logs;
 pub mod general;

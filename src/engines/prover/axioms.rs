@@ -34,6 +34,7 @@
 
 mod clauses;
 mod maps;
+mod ranges;
 mod schemas;
 mod scope;
 mod set_terms;
@@ -63,6 +64,8 @@ pub(crate) struct RunSetting<'s> {
     pub is_cut_off: bool,
     /// Whether messages can be duplicated.
     pub has_duplicates: bool,
+    /// The side condition that a test leaves out.
+    pub omitted: Option<&'static str>,
 }
 
 /// Builds formulas about an unknown run, and then the [axioms](Self::axioms) that these need.

@@ -204,6 +204,8 @@ pub(crate) struct ClaimEntry {
     pub last_query: LastQuery,
     /// The counterexample to an obligation about steps, if a proof has ended with one.
     pub counterexample: Option<CandidateCounterexample>,
+    /// Whether it has followed from lemmas that were only [granted](Ledger::granted).
+    pub is_conditional: bool,
 }
 
 impl ClaimEntry {
@@ -236,6 +238,9 @@ pub(crate) struct Ledger<'p> {
     pub entries: Vec<ClaimEntry>,
     /// The lemmas about states and about static relations, in the order of the source.
     pub lemmas: Vec<OrderedLemma>,
+    /// The cubes of those that have failed, while queries may assume them anyway. That shows what
+    /// else a proof lacks, but whatever rests on them gets no evidence.
+    pub granted: Vec<Cube>,
     /// What is known about each transition system, by the tables that it was built for.
     pub progress: BTreeMap<Vec<RelationAspect>, Progress>,
 }
@@ -257,8 +262,13 @@ impl IndexMut<ClaimId> for Ledger<'_> {
 impl<'p> Ledger<'p> {
     /// Starts with open claims for the properties of the program, and for its hints about runs.
     pub(crate) fn new(context: &'p Context<'p>) -> Self {
-        let mut ledger =
-            Ledger { context, entries: Vec::new(), lemmas: Vec::new(), progress: BTreeMap::new() };
+        let mut ledger = Ledger {
+            context,
+            entries: Vec::new(),
+            lemmas: Vec::new(),
+            granted: Vec::new(),
+            progress: BTreeMap::new(),
+        };
         ledger.add_stated_claims();
         ledger.lemmas = ledger.ordered_lemmas();
         ledger
@@ -303,6 +313,7 @@ impl<'p> Ledger<'p> {
             prerequisites: Vec::new(),
             last_query: LastQuery::default(),
             counterexample: None,
+            is_conditional: false,
         });
         ClaimId::new(self.entries.len() - 1)
     }

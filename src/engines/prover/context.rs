@@ -123,6 +123,7 @@ impl<'p> Context<'p> {
             is_fair: false,
             is_cut_off: false,
             has_duplicates: self.program.has(Feature::Duplications),
+            omitted: self.omitted,
         }
     }
 

@@ -54,9 +54,11 @@ pub enum Remark {
     HoldsAtRest,
     /// The state is at rest although this timer may be set, because late steps may cancel it.
     CanceledTimer(RelationId),
-    /// The solver gave up, so the state is one in which facts of recursive views need no
-    /// derivation.
-    CutRecursion,
+    /// The solver gave up, so the obligation may well hold. A state is no counterexample, but only
+    /// the case that the solver did not get past.
+    Undecided,
+    /// That state has facts of a recursive view, whose derivations the solver was still following.
+    UnfinishedDerivation,
 }
 
 /// What a failed proof lacks.
@@ -106,8 +108,13 @@ impl CandidateCounterexample {
     pub fn canceled_timers(&self) -> impl Iterator<Item = RelationId> {
         self.remarks.iter().filter_map(|remark| match remark {
             Remark::CanceledTimer(timer) => Some(*timer),
-            Remark::HoldsAtRest | Remark::CutRecursion => None,
+            Remark::HoldsAtRest | Remark::Undecided | Remark::UnfinishedDerivation => None,
         })
+    }
+
+    /// Whether the solver has given up on the obligation.
+    pub fn is_undecided(&self) -> bool {
+        self.remarks.contains(&Remark::Undecided)
     }
 
     /// Whether it shows a state in which an obligation fails.

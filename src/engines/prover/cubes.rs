@@ -67,6 +67,7 @@ pub(crate) fn normalized(mut cube: Cube) -> Cube {
     }
     cube.tests.sort();
     cube.absent.sort();
+    cube.unless.sort();
     renumbered(cube)
 }
 
@@ -137,16 +138,4 @@ pub(crate) fn only_compares(cube: &Cube) -> bool {
 /// Whether a cube reads a step that may be still to come.
 pub(crate) fn is_prophetic(cube: &Cube) -> bool {
     tables(cube).any(|(aspect, _)| aspect == Aspect::Sometime)
-}
-
-/// Numbers the variables that only negations have, right after the bound ones.
-pub(crate) fn with_dense_wildcards(mut cube: Cube) -> Cube {
-    let first_wildcard = cube.bound_variables().max().map_or(0, |last| last + 1);
-    let mut numbers = BTreeMap::new();
-    for variable in cube.variables_mut().into_iter().filter(|variable| **variable >= first_wildcard)
-    {
-        let next = first_wildcard + numbers.len();
-        *variable = *numbers.entry(*variable).or_insert(next);
-    }
-    cube
 }

@@ -21,29 +21,29 @@ mod runs;
 mod samples;
 mod two_runs;
 
-pub(crate) use generalize::{BadState, Generalizer, MAX_COST_NEAR_GOAL, max_cost_to_support};
+pub(crate) use generalize::{BadState, CubeRequest, PresumedState, cost_of_cube, is_routine};
 pub(crate) use runs::lemmas_about_runs;
-pub(crate) use samples::{SampleSet, SampledRuns, SampledStep, find_violation};
+pub(crate) use samples::{SampledRuns, SampledStep, StateSamples, StateScope};
 pub use samples::{SimulatedViolation, refute_hints};
 pub(crate) use two_runs::{hypotheses, key_claims, single_send_claims};
 
 use crate::claims::ConfluenceClaim::{self, Ever, Sequence, Table, Unique};
 use crate::claims::{Direction, TableClaim};
 use crate::context::Context;
-use crate::cubes::{Cube, NumericFacts};
+use crate::cubes::Cube;
 use crate::meter::Meter;
 use crate::translate::{Predicate, PredicateId, PredicateSet, predicate_of};
 use dedalus::program::Feature;
+use generalize::{Generalizer, Shapes};
 use provenance::missing_effect;
 use routine::Templates;
 use samples::RefutedClaims;
 use semantics::mechanism::Mechanism;
 use std::cmp::Ordering;
-use std::collections::BTreeMap;
 use std::rc::Rc;
 
 /// The form of guessed cubes.
-#[derive(Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Vocabulary {
     /// They may relate any facts and absences.
     Free,
@@ -58,14 +58,22 @@ pub(crate) struct Guesser<'p> {
     context: &'p Context<'p>,
     /// The routine invariants, once they have been asked for.
     pub routine: Option<Rc<[Cube]>>,
-    states: BTreeMap<SampleSet, Rc<[NumericFacts]>>,
+    states: Option<StateSamples<'p>>,
+    shapes: Shapes,
     steps: Option<Vec<Rc<SampledStep>>>,
     refuted: Option<RefutedClaims>,
 }
 
 impl<'p> Guesser<'p> {
     pub(crate) fn new(context: &'p Context<'p>) -> Self {
-        Guesser { context, routine: None, states: BTreeMap::new(), steps: None, refuted: None }
+        Guesser {
+            context,
+            routine: None,
+            states: None,
+            shapes: Shapes::default(),
+            steps: None,
+            refuted: None,
+        }
     }
 
     /// Returns the routine invariants of the program. The first call finds them.
@@ -76,20 +84,21 @@ impl<'p> Guesser<'p> {
         if let Some(cubes) = &self.routine {
             return cubes.clone();
         }
-        let states = self.sampled_states(SampleSet::Training, meter);
-        let mut templates = Templates::new(&self.context.rules, &states);
+        let Context { program, rules, .. } = self.context;
+        let keyed_tables = self.keyed_tables();
+        let mut templates = Templates::new(rules, self.samples(meter));
         templates.add_all();
-        let program = self.context.program;
         if program
             .properties
             .iter()
             .any(|property| program.convergence(property.relation).is_some())
         {
-            templates.add_clock_bounds(&self.keyed_tables());
+            templates.add_clock_bounds(&keyed_tables);
             templates.add_owner_bounds();
             templates.add_unique_stamps();
         }
-        self.routine.insert(templates.found.into()).clone()
+        let found = templates.found.into();
+        self.routine.insert(found).clone()
     }
 
     /// Returns invariants that relate a state to its past, and may read `events` with `ever`. A
@@ -103,13 +112,13 @@ impl<'p> Guesser<'p> {
         if !self.context.uses(Mechanism::HistoryTemplates) {
             return Vec::new();
         }
-        let states = self.sampled_states(SampleSet::Training, meter);
-        let mut templates = Templates::new(&self.context.rules, &states);
-        let program = self.context.program;
+        let Context { program, rules, .. } = self.context;
+        let keyed_tables = self.keyed_tables();
+        let mut templates = Templates::new(rules, self.samples(meter));
         let inputs = program.may_rules().map(|rule| predicate_of(rule.relation)).collect();
         templates.add_provenance(events, &inputs);
         if has_prophecy {
-            templates.add_monotonicity(&self.keyed_tables(), events);
+            templates.add_monotonicity(&keyed_tables, events);
         }
         templates.found
     }
@@ -133,17 +142,26 @@ impl<'p> Guesser<'p> {
     }
 
     /// Returns states of simulated runs.
-    pub(crate) fn sampled_states(
+    pub(crate) fn samples(&mut self, meter: &mut Meter) -> &mut StateSamples<'p> {
+        let samples = self.states.get_or_insert_with(|| StateSamples::new(self.context));
+        samples.fill(meter);
+        samples
+    }
+
+    /// Returns the cheapest cube that excludes one of the states of a request, with its index.
+    pub(crate) fn generalize(
         &mut self,
-        set: SampleSet,
+        request: &CubeRequest<'_>,
         meter: &mut Meter,
-    ) -> Rc<[NumericFacts]> {
-        let simulate = || {
-            let (states, work) = samples::sample_states(self.context, set);
-            meter.spend(work);
-            states.into()
-        };
-        self.states.entry(set).or_insert_with(simulate).clone()
+    ) -> Option<(Cube, usize)> {
+        let samples = self.states.get_or_insert_with(|| StateSamples::new(self.context));
+        samples.fill(meter);
+        samples.add_runs_like(&request.states.first()?.facts, meter);
+
+        let mut generalizer = Generalizer::new(self.context, samples, request);
+        let found = generalizer.cheapest_cube(&mut self.shapes);
+        meter.spend(generalizer.work());
+        found
     }
 
     /// Returns steps of simulated runs.

@@ -43,14 +43,18 @@
 //! | [`derivation`] | induction on the order of lemmas, and on the derivations of a view |
 //! | [`lemmas`] | checks the lemmas that the user wrote |
 //! | [`search`] | the loop that asks the solver, and adds and drops cubes |
+//! | [`solve`] | how it asks the solver |
+//! | [`guesses`] | how it turns a counterexample into a cube |
 //! | [`failure`] | chooses the counterexample that the user sees |
 //! | [`story`] | shows that counterexample |
 
 mod derivation;
 mod failure;
+mod guesses;
 pub(crate) mod lemmas;
 mod queries;
 mod search;
+mod solve;
 mod story;
 
 use crate::claims::{
@@ -59,15 +63,16 @@ use crate::claims::{
 use crate::context::Context;
 use crate::counterexample::CandidateCounterexample;
 use crate::cubes::Aspect::{self, Ever, Flying, Kept, Latest, Plain};
-use crate::cubes::{self, Cube, NumericFacts, RelationAspect};
+use crate::cubes::{self, Cube, RelationAspect};
 use crate::encoding::{EncodedFacts, StepEncoding, truth};
-use crate::guess::Vocabulary;
+use crate::guess::{PresumedState, Vocabulary};
 use crate::meter::{Meter, Metered};
 use crate::rule::{Prover, Query};
 use crate::system::{self, StateCopies, SymbolicSystem, Version};
 use crate::translate::{ClausalProgram, ClauseLiteral, PredicateSet};
 use classifier::proof_rule::ProofRule;
 use dedalus::program::HintKind;
+use semantics::mechanism::Mechanism;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
@@ -98,9 +103,11 @@ pub(crate) struct Obligation {
     pub is_about_step: bool,
     /// The cubes that it may assume in the very state that it is about, by their numbers.
     pub earlier: Vec<(usize, Version)>,
-    /// Whether the facts of recursive views need no derivation. A solver may follow derivations
-    /// forever, so this can be the only way to get a counterexample.
-    pub cuts_recursion: bool,
+    /// Whether its states are at rest, so that it may assume the [parts](ProofPart::AtRest) about
+    /// those.
+    pub is_at_rest: bool,
+    /// If it shows such a part, the number of that cube. It may assume only the earlier ones.
+    pub shown_at_rest: Option<usize>,
     /// What a counterexample lists after its state, such as a fact that an output lacks.
     pub conclusion: Option<ShownFacts>,
 }
@@ -159,6 +166,10 @@ pub(crate) struct Induction<'i, 'p> {
     pub aspects: &'static [Aspect],
     /// The work that one obligation may spend on guesses.
     pub work_for_guesses: u64,
+    /// Whether it guesses [routine](crate::guess::is_routine) cubes even without such work.
+    pub guesses_routine: bool,
+    /// The query about any state at rest, once the rule has one.
+    pub at_rest: Option<Obligation>,
     /// The transitions between reordered states, one for each kind of update.
     pub after_updates: Vec<AfterUpdate>,
     /// The counterexample to the latest obligation that failed.
@@ -183,8 +194,11 @@ pub(crate) struct Induction<'i, 'p> {
     /// The obligations that [`ProofPart::Required`] refers to.
     required: Vec<Obligation>,
     proofs: BTreeMap<ProofPart, PartProof>,
-    /// States from the solver that guesses treat like simulated ones.
-    presumed_reachable: Vec<NumericFacts>,
+    /// The latest part that has failed, with the queries before the failure.
+    unfinished: Option<(ProofPart, PartProof)>,
+    /// The parts that the search takes for granted, unless it is asked for one of them.
+    granted: BTreeSet<ProofPart>,
+    presumed_reachable: Vec<PresumedState>,
 }
 
 impl Metered for Induction<'_, '_> {
@@ -304,32 +318,49 @@ impl<'i, 'p> Induction<'i, 'p> {
         seeds.extend(cubes::key_violations(program, rules));
         seeds.extend(cubes::dead_facts(rules));
         seeds.extend(transient_observations(&progress.system, rules));
-        for earlier in ledger.progress.values() {
-            let proved = earlier.proofs.keys().filter_map(|part| part.cube_number());
-            seeds.extend(proved.map(|number| earlier.cubes[&number].clone()));
+        let mut ordered = Vec::new();
+        for (_, earlier) in ledger.progress.iter().filter(|(other, _)| **other != tables) {
+            let proved = Vec::from_iter(earlier.proofs.keys().filter_map(|it| it.cube_number()));
+            seeds.extend(proved.iter().map(|number| earlier.cubes[number].clone()));
+            let in_order = earlier.ordered.iter().filter(|number| proved.contains(number));
+            ordered.extend(in_order.map(|number| earlier.cubes[number].clone()));
         }
+        let granted = ledger.granted.clone();
 
         let mut induction = Induction::new(prover, tables, progress);
         for cube in seeds {
             induction.assume(cube);
         }
+        for cube in ordered {
+            if let Some(number) = induction.number_of(&cube)
+                && !induction.outline.ordered.contains(&number)
+                && !induction.proofs.contains_key(&ProofPart::Reached(number))
+            {
+                induction.outline.ordered.push(number);
+            }
+        }
+        induction.granted = granted.iter().filter_map(|cube| induction.part_for(cube)).collect();
         induction.restate_proved_lemmas();
         Some(induction)
     }
 
     fn new(prover: &'i mut Prover<'p>, tables: Vec<RelationAspect>, progress: Progress) -> Self {
-        let Progress { system, cubes, proofs, restated, split, suspended } = progress;
+        let Progress { system, cubes, proofs, restated, split, ordered, suspended } = progress;
         let parts = proofs.keys().copied().collect();
         let wants_routine = prover.meter.may_guess()
             || prover.meter.allowance.must_explain
             || prover.context.has_route();
+        let context = prover.context;
+        let is_on_route = context.has_route() && context.limits.route > 0;
         Induction {
-            context: prover.context,
+            context,
             prover,
             system,
-            outline: Outline { cubes, parts, restated, split, ..Outline::default() },
+            outline: Outline { cubes, parts, restated, split, ordered, ..Outline::default() },
             aspects: &[Kept, Latest, Flying, Ever],
             work_for_guesses: 0,
+            guesses_routine: is_on_route && context.uses(Mechanism::StateTemplates),
+            at_rest: None,
             after_updates: Vec::new(),
             counterexample: None,
             ghosts: BTreeSet::new(),
@@ -343,6 +374,8 @@ impl<'i, 'p> Induction<'i, 'p> {
             expected_queries: None,
             required: Vec::new(),
             proofs,
+            unfinished: None,
+            granted: BTreeSet::new(),
             presumed_reachable: Vec::new(),
         }
     }
@@ -403,6 +436,7 @@ impl<'i, 'p> Induction<'i, 'p> {
             proofs,
             restated: self.outline.restated.clone(),
             split: self.outline.split.clone(),
+            ordered: self.outline.ordered.clone(),
             suspended: self.suspended.iter().copied().filter(|part| part.is_reached()).collect(),
         };
         self.prover.ledger.progress.insert(self.tables.clone(), progress);
@@ -412,6 +446,19 @@ impl<'i, 'p> Induction<'i, 'p> {
     pub(crate) fn give_up(mut self) -> Option<CandidateCounterexample> {
         self.save_progress();
         self.counterexample
+    }
+
+    /// Proves as many of the assumed guesses as the work allows, so that the user can keep them.
+    pub(crate) fn confirm_guesses(&mut self) {
+        self.explains = false;
+        self.work_for_guesses = 0;
+        let routine = self.prover.guesser.routine.clone().unwrap_or_default();
+        for part in self.outline.parts.clone() {
+            let is_routine = self.cube_of(part).is_none_or(|cube| routine.contains(cube));
+            if part.is_reached() && !is_routine && self.outline.parts.contains(&part) {
+                self.establish(part);
+            }
+        }
     }
 
     /// Whether it only lists the queries of a certificate, and so must not call the solver.
@@ -462,9 +509,11 @@ impl<'i, 'p> Induction<'i, 'p> {
     /// explanation.
     pub(crate) fn probe(&mut self, obligation: Obligation) -> bool {
         let work_for_guesses = std::mem::take(&mut self.work_for_guesses);
+        let guesses_routine = std::mem::take(&mut self.guesses_routine);
         let explains = std::mem::take(&mut self.explains);
         let holds = self.require(obligation);
         self.work_for_guesses = work_for_guesses;
+        self.guesses_routine = guesses_routine;
         self.explains = explains;
         holds
     }
@@ -509,28 +558,29 @@ impl<'i, 'p> Induction<'i, 'p> {
     }
 
     /// Ends a successful proof of `roots` and of the required obligations. Its outline has only the
-    /// cubes that these need.
+    /// cubes that these need. Returns `None` if one of those is only granted.
     pub(crate) fn into_evidence(
         mut self,
         rule: RuleName,
         mut roots: Vec<ProofPart>,
         reason: Option<String>,
-    ) -> ClaimEvidence {
+    ) -> Option<ClaimEvidence> {
         self.save_progress();
         roots.extend(self.outline.parts.iter().filter(|part| part.is_required()));
         let parts = BTreeSet::from_iter(self.with_dependencies(roots));
+        let is_used = |&number: &usize| parts.iter().any(|it| it.cube_number() == Some(number));
         let is_needed = |&number: &usize| parts.contains(&ProofPart::Reached(number));
-        self.outline.cubes.retain(|number, _| is_needed(number));
+        self.outline.cubes.retain(|number, _| is_used(number));
+        self.outline.ordered.retain(is_used);
         self.outline.restated.retain(|number, _| is_needed(number));
         self.outline.split.retain(is_needed);
         self.outline.needs.extend(self.outline.restated.values());
 
         let mut queries = Vec::new();
         for part in &parts {
-            let proof = self.proofs.remove(part).expect("internal error: a part without a proof");
-            queries.extend(proof.queries);
+            queries.extend(self.proofs.remove(part)?.queries);
         }
-        ClaimEvidence { rule, outline: Outline { parts, ..self.outline }, queries, reason }
+        Some(ClaimEvidence { rule, outline: Outline { parts, ..self.outline }, queries, reason })
     }
 
     fn cube_of(&self, part: ProofPart) -> Option<&Cube> {

@@ -10,6 +10,7 @@
 //! | [`inputs`] | the values that input facts may have, and random facts with them |
 //! | [`generate`] | random, tiny and odd instances |
 //! | [`directed`] | instances with the numbers that certain rules need |
+//! | [`nearby`] | instances near another one, or near a model of the solver |
 //! | [`repair`] | makes random inputs satisfy the assumptions |
 //! | [`build`] | turns nodes and inputs into a program, and checks it |
 //! | [`simplify`] | smaller and more natural versions of an instance that fails |
@@ -25,6 +26,7 @@ mod build;
 mod directed;
 pub(crate) mod generate;
 mod inputs;
+mod nearby;
 mod repair;
 mod simplify;
 mod suggestions;

@@ -15,8 +15,7 @@
 //! | whatever is still open | the first obligation that fails | [`SIDE_TASK`] |
 //! | confluence, for a certificate | catch-up instead of polarity | [`REPLACEMENT_WORK`] |
 //!
-//! An attempt with guesses follows one that has taken the route in vain. So it leaves the row with
-//! quiescence on the route until the end, where it serves to explain a failure.
+//! On the route, an attempt with guesses drafts the missing lemmas, and any other the routine ones.
 //!
 //! The [`ProofLimits`] of an attempt are fixed. Only [`ProofLimits::route_total`] counts all work
 //! on the route, and [`ProofLimits::total`] all other work. No [`Share`] depends on these two, so
@@ -191,8 +190,17 @@ pub(crate) const MAX_COST_FOR_GUESS: u32 = 60;
 /// The work that is enough for most queries about steps.
 pub(crate) const QUICK_WORK: u64 = 200_000;
 
+/// The work for such a query if it looks only at the instances near its goal.
+pub(crate) const NEARBY_WORK: u64 = STEP_QUERY / 4;
+
+/// The work after which the proof of one obligation makes no more routine guesses.
+pub(crate) const ROUTINE_GUESSES: u64 = 2 * STEP_QUERY;
+
 /// The work for such a query about a goal or a lemma of the user, which nothing else can replace.
 pub(crate) const MAX_WORK_FOR_GOAL: u64 = 5 * STEP_QUERY;
+
+/// The same for one case of a step, if the query is about a guess.
+pub(crate) const MAX_WORK_FOR_CASE: u64 = 3 * STEP_QUERY;
 
 /// The work for [`crate::explain`], which only adds detail to an answer that is already known.
 pub(crate) const EXPLANATION_WORK: u64 = 3_000_000;
@@ -267,17 +275,22 @@ shares! {
 
     // Of the work for one query on the route.
 
-    /// The consecution of a lemma, before it is split into cases.
-    WHOLE_LEMMA = 1 / 5,
     /// An obligation without which the proof may still succeed, such as a measure that is not
     /// written.
     FIRST_TRY = 1 / 3,
-    /// A query that has a counterexample unless facts of recursive views need derivations.
-    BEHIND_RECURSION = 1 / 4,
     /// Any other query about something that the user has not written, such as a routine invariant.
     ROUTINE_QUERY = 1 / 12,
     /// All other rules together, after the route to a stated outcome has failed.
     AFTER_ROUTE = 1 / 5,
+
+    // Of the work that is left for the route.
+
+    /// The guesses that may repair the lemmas which have failed, for all of them together.
+    REPAIR_GUESSES = 1 / 2,
+    /// The queries on which the solver has given up, if nothing else has failed.
+    STUCK_QUERIES = 1 / 2,
+    /// What the guesses for a goal leave, so that a failed proof can still confirm some of them.
+    DRAFT_RESERVE = 1 / 8,
 
     // Of the work for one query, for `never` and lemmas from the axioms about runs.
 
@@ -320,6 +333,8 @@ shares! {
     SAMPLED_RUNS = 1 / 4,
     /// The same for states, of the largest limit.
     SAMPLED_STATES = 1 / 8,
+    /// The part of those states that is enough to test written lemmas and routine invariants.
+    SAMPLED_WITHOUT_GUESSES = 1 / 3,
 
     // Of the work that is left for commuting updates.
 
@@ -344,6 +359,8 @@ shares! {
     QUIESCENCE_WITH_HISTORY = 1 / 2,
     /// The guesses for one measure, of the work of the current try.
     MEASURE_GUESSES = 1 / 8,
+    /// The same for the first try to show that an output has no extra fact.
+    EXTRA_FACT_GUESSES = 1 / 2,
     /// The same for showing that late steps leave a view alone.
     STEADY_GUESSES = 1 / 8,
     /// The same for the agreement of replicas, if the goal does not ask for it.
@@ -357,6 +374,4 @@ shares! {
     WITHOUT_GUESS = 1 / 5,
     /// Looking for a counterexample with few values.
     SMALL_STATE = 1 / 6,
-    /// The guesses that may repair a lemma which has failed on the route.
-    REPAIR_GUESSES = 1 / 2,
 }

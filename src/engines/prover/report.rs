@@ -3,10 +3,11 @@
 
 use crate::certificate;
 use crate::claims::ConfluenceClaim::{Ever, Late};
-use crate::claims::{ClaimEvidence, ClaimId, Outline, ProofClaim, RuleName};
+use crate::claims::{ClaimEvidence, ClaimId, Outline, Progress, ProofClaim, ProofPart, RuleName};
 use crate::context::Context;
 use crate::counterexample::{self, CandidateCounterexample};
 use crate::cubes;
+use crate::guess::is_routine;
 use crate::induction::lemmas::HintStatus;
 use crate::meter::Meter;
 use crate::rule::Prover;
@@ -27,6 +28,10 @@ pub struct ProverReport {
     /// The result for each of [`dedalus::program::Premises::hints`], if the attempt has judged
     /// them.
     pub hints: Vec<HintStatus>,
+    /// The open properties that follow from the lemmas, although some of those have failed.
+    pub conditional: Vec<usize>,
+    /// If a goal is open, the guessed lemmas that are proved anyway, each without the word `lemma`.
+    pub drafted: Vec<String>,
     /// The result for confluence, if the task asks for it.
     pub outcome: Option<ProofStatus>,
     /// Without a proof of confluence: the first relation on which runs may differ.
@@ -65,6 +70,7 @@ impl ProverReport {
     pub fn withdraw_proofs(&mut self) {
         self.retain_goals(|status| status.proof().is_none());
         self.hints.clear();
+        self.drafted.clear();
         self.certificate.clear();
     }
 
@@ -118,6 +124,9 @@ pub(crate) fn finish(mut schedule: Schedule<'_>, agreement: Option<Agreement>) -
         } else {
             ProofStatus::Open(candidate_counterexample(&schedule, claim))
         };
+        if status.proof().is_none() && schedule.prover.ledger[claim].is_conditional {
+            report.conditional.push(property);
+        }
         report.properties.push((property, status));
     }
 
@@ -152,6 +161,9 @@ pub(crate) fn finish(mut schedule: Schedule<'_>, agreement: Option<Agreement>) -
     if limits.shows_failures() && is_last_attempt {
         let hints = 0..context.rules.hints.len();
         report.hints = hints.map(|hint| judge_hint(&mut schedule, hint)).collect();
+    }
+    if limits.guesses && report.has_open_goal() {
+        report.drafted = drafted_lemmas(&schedule.prover);
     }
     if context.budget.check().is_err() {
         report.retain_goals(ProofStatus::survives_interruption);
@@ -196,13 +208,16 @@ fn candidate_counterexample(
     claim: ClaimId,
 ) -> Option<CandidateCounterexample> {
     let Prover { context, ledger, .. } = &schedule.prover;
-    // Other claims may be waiting for a lemma that has failed.
-    if let Some((position, status)) = &schedule.lemmas.failed {
-        let is_to_blame = ledger.lemmas[*position].claim == Some(claim);
-        return if is_to_blame { status.counterexample() } else { None };
+    let mut failed = schedule.lemmas.failed.iter();
+    if let Some((_, status)) = failed.find(|&(&it, _)| ledger.lemmas[it].claim == Some(claim)) {
+        return status.counterexample();
     }
     if let Some(failure) = schedule.route_failures.get(&claim) {
         return failure.clone();
+    }
+    // Other claims may be waiting for a lemma that has failed.
+    if !schedule.lemmas.failed.is_empty() {
+        return None;
     }
 
     let entry = &ledger[claim];
@@ -258,9 +273,22 @@ fn summarize_proof(
     ProofStatus::Proved(proof)
 }
 
-/// Returns the conjuncts of an inductive invariant that the user has not written, but could.
+/// Returns the guesses that are proved, whether or not a goal is.
+fn drafted_lemmas(prover: &Prover<'_>) -> Vec<String> {
+    let of_system = |progress: &Progress| {
+        let (cubes, ordered) = (progress.cubes.clone(), progress.ordered.clone());
+        let outline =
+            Outline { cubes, ordered, parts: progress.proved_parts(), ..Outline::default() };
+        describe_guessed_invariants(prover, &outline)
+    };
+    prover.ledger.progress.values().flat_map(of_system).unique().collect()
+}
+
+/// Returns the conjuncts of an inductive invariant that the user has not written, but could. They
+/// are in an order in which they can be proved as lemmas.
 fn describe_guessed_invariants(prover: &Prover<'_>, outline: &Outline) -> Vec<String> {
-    let Prover { context: Context { program, rules, .. }, ledger, guesser, .. } = prover;
+    let Prover { context, ledger, guesser, .. } = prover;
+    let Context { program, rules, limits, .. } = context;
     let mut stated = cubes::key_violations(program, rules);
     stated.extend(ledger.ids().filter_map(|claim| ledger.forbidden_cube(claim)));
     stated.extend(cubes::dead_facts(rules));
@@ -268,10 +296,22 @@ fn describe_guessed_invariants(prover: &Prover<'_>, outline: &Outline) -> Vec<St
     stated.extend(rules.static_lemmas.values().cloned());
     stated.extend_from_slice(guesser.routine.as_deref().unwrap_or_default());
     stated.extend(rules.hints_of(HintKind::States).cloned());
-    outline
-        .cubes
-        .values()
-        .filter(|cube| !stated.contains(cube) && cubes::is_writable(cube, program, rules))
-        .map(|cube| ledger.describe_forbidden(cube))
-        .collect()
+
+    let mut lemmas = Vec::new();
+    for &part in &outline.parts {
+        let (number, keyword) = match part {
+            ProofPart::Reached(number) => (number, ""),
+            ProofPart::AtRest(number) => (number, "finally "),
+            ProofPart::Required(_) | ProofPart::Reordered(_) => continue,
+        };
+        let cube = &outline.cubes[&number];
+        let is_obvious = stated.contains(cube) || (!limits.guesses && is_routine(context, cube));
+        if !is_obvious && cubes::is_writable(cube, program, rules) {
+            let position = outline.ordered.iter().position(|&other| other == number);
+            let place = (keyword, position.unwrap_or(usize::MAX), number);
+            lemmas.push((place, format!("{keyword}{}", ledger.describe_forbidden(cube))));
+        }
+    }
+    lemmas.sort();
+    lemmas.into_iter().map(|(_, text)| text).collect()
 }

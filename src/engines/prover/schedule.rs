@@ -76,7 +76,7 @@ impl<'p> Schedule<'p> {
 
     /// Tries all goals. Returns the result for confluence, if the task asks for it.
     pub(crate) fn follow(&mut self) -> Option<Agreement> {
-        let Context { task, limits, .. } = self.context;
+        let limits = self.context.limits;
         let ledger = &self.prover.ledger;
         let goals: Vec<ClaimId> = ledger.property_claims().chain(ledger.hint_claims()).collect();
         for mut rule in rules::all() {
@@ -85,21 +85,14 @@ impl<'p> Schedule<'p> {
             }
         }
 
-        self.start_route();
+        self.start_route(&goals);
         self.shorten_after_failure();
         SafetySearch::new(&mut self.prover, &goals).prove_as_stated();
-        if !limits.guesses {
-            self.finish_route(&goals, task.outcome);
-            self.shorten_after_failure();
-        }
+        self.finish_route(&goals);
+        self.shorten_after_failure();
         let agreement = self.try_other_rules(&goals);
         self.meter().allowance.total = limits.total;
         self.has_run_out = self.meter().total_left() == 0;
-
-        let is_confluence_open = matches!(agreement, Some(Agreement::Open(_)));
-        if limits.guesses {
-            self.finish_route(&goals, is_confluence_open);
-        }
         self.has_run_out |= self.meter().route_work >= limits.route_total;
         self.explain_failures(&goals, agreement)
     }

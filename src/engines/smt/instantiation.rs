@@ -91,11 +91,25 @@ pub struct Stride {
     pub window: u32,
     /// The cost up to which the causes in a new instance are selected along with it.
     pub lookahead: u32,
+    /// A long chain of invariants would take hundreds of short rounds. So in a query about a few
+    /// steps, round n goes on until it has selected n instances, up to this number.
+    pub batch: usize,
+    /// No instance is selected beyond this cost. A model that needs only such instances ends the
+    /// query, and is [truncated](PartialModel::is_truncated).
+    pub horizon: u32,
+    /// Whether an existential quantifier gets no new witness if the model has one already. Far more
+    /// queries then end, but a refutation may take more rounds. To make up for that, an instance
+    /// that contradicts the model's facts is selected at once.
+    pub reuses_witnesses: bool,
 }
 
 impl Stride {
     /// Tries little more than the cheapest instances.
-    pub const SHORT: Stride = Stride { window: 2, lookahead: 2 };
+    pub const SHORT: Stride =
+        Stride { window: 2, lookahead: 2, batch: 32, horizon: u32::MAX, reuses_witnesses: false };
+    /// Selects only what the current model needs. Each idle instance slows down all later rounds.
+    pub const FRUGAL: Stride =
+        Stride { lookahead: 0, batch: 0, reuses_witnesses: true, ..Self::SHORT };
     /// Tries all instances, so that an endless supply of cheap ones cannot starve the others.
     pub const BREADTH_FIRST: Stride = Stride { window: u32::MAX, ..Self::SHORT };
 }

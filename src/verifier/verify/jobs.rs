@@ -23,6 +23,7 @@ pub use key_search::parts::PartRequest;
 use lead_search::LEAD_SEARCH;
 use one_run::ONE_RUN;
 pub use other_instances::errors::failing_instance;
+pub use other_instances::refute_on_instance;
 use other_instances::{RANDOM_INSTANCES, TINY_INSTANCES};
 use proofs::{PROOF_FOR_CERTIFICATE, PROOF_WITH_GUESSES, SHORT_PROOF, WRITTEN_PROOF};
 use relaxed_search::RELAXED_SEARCH;

@@ -22,6 +22,12 @@ const PARTS: &[(&str, &str)] = &[
         "nodes a; never bad; s(#a, 0); n(#a, 0, 0, 0); top(max<X>) :- n(_, _, X);
          bad() :- n(_, _, _), notin top(_);",
     ),
+    (
+        "CUT_SHORT",
+        "nodes a; finally never bad; keep r; s(#a, x); e(#a, x, y); e(#a, y, z); w(X) :- s(X);
+         w(Y) :- w(X), e(X, Y); r(X)@next :- s(X); n(count<X>) :- r(X); bad() :- w(X), notin r(X);
+         r(Y)@next :- r(X), e(X, Y), n(N), N < 40; lemma never kept r(#N, _), notin node(N);",
+    ),
     ("TICKS", "timer t; up(#a); t()@async :- up();"),
     (
         "SET",
@@ -49,8 +55,8 @@ const PARTS: &[(&str, &str)] = &[
     ("PAIR", "nodes a, b; output o; up(#a);"),
 ];
 
-/// An obligation, and a program that needs it. A comment names a fault, or says that no search can
-/// refute the program.
+/// An obligation, and a program that needs it. A comment names a fault, allows guesses, or says
+/// that no search can refute the program.
 const MUTANTS: &[(&str, &str)] = &[
     ("idle", "CLIENT v(X)@next :- m(X); v(0)@next :- node(_), notin v(0);"),
     ("echo", "SET v(0)@next :- put(_);"),
@@ -402,6 +408,26 @@ const MUTANTS: &[(&str, &str)] = &[
     ),
     ("found below", "NO_MAXIMUM n(I + 1, J, X + 1) :- n(I, J, X); // infinite"),
     ("positive", "NO_MAXIMUM n(I + 0, J, X + 1) :- n(I, J, X), s(I); // infinite"),
+    // Ranges, counts, cursors and guesses about states at rest.
+    (
+        "not empty",
+        "nodes a; never bad; top(#a, 0); upto(T) :- top(M), T in 1..M;
+         bad() :- top(_), notin upto(_);",
+    ),
+    (
+        "only tuples",
+        "PAIR keep m, o; w(1, 2); assume shared w; once m(#b, P, Q)@async :- up(), w(P, Q);
+         lattice have(S: set); have({(P, Q)}) :- m(P, Q); have({z}) :- w(_, _);
+         want(count<P; Q>) :- w(P, Q);
+         o() :- exact have(S), size(S) >= K, want(K), w(P, Q), notin m(P, Q), m(_, _); w(3, 4);",
+    ),
+    (
+        "constant bounds",
+        "nodes a; finally never bad; table n(-> x); n(#a, 0)@1; n(X + 1)@next :- n(X);
+         bad() :- n(_); // infinite",
+    ),
+    ("only at rest", "CUT_SHORT // guesses, infinite"),
+    ("earlier at rest", "CUT_SHORT // guesses, infinite"),
 ];
 
 fn is_needed(obligation: &'static str, text: &str) -> Result<(), String> {
@@ -424,6 +450,7 @@ fn is_needed(obligation: &'static str, text: &str) -> Result<(), String> {
             quiescence: 1_500_000,
             route: 1_500_000,
             simulates: false,
+            guesses: text.contains("// guesses"),
             skipped_obligation: without,
             ..ProofLimits::FIRST
         };

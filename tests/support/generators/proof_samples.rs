@@ -22,6 +22,11 @@ pub const ALL_COUNTED: &str = "nodes a; never done; item(x); go()@1; keep got;
     size(count<X>) :- item(X); m(#N, X)@async :- go(#N), item(#N, X); got(X) :- m(X); have(count<X>) :- got(X);
     done() :- have(K), size(K), K < 2;";
 
+/// Two disjoint sets are together as large as their union.
+pub const PARTITION: &str = "nodes a; never even; p(#a, x); q(#a, y); assume never p(X), q(X);
+    u(X) :- p(X); u(X) :- q(X); np(count<X>) :- p(X); nq(count<X>) :- q(X); nu(count<X>) :- u(X);
+    even() :- np(P), nq(Q), nu(U), U == P + Q;";
+
 /// A number is less than the greatest one.
 pub const GREATEST: &str =
     "nodes a; never less; n(#a, 1); n(#a, 2); top(max<X>) :- n(X); less() :- n(X), top(Y), X < Y;";

@@ -46,11 +46,12 @@ const CALLERS: &[(&str, &[&str])] = &[
         "engines/prover/guess",
         &[
             "engines/prover/induction",
-            "engines/prover/induction/failure",
+            "engines/prover/induction/guesses",
             "engines/prover/induction/lemmas",
             "engines/prover/induction/queries",
             "engines/prover/induction/search",
             "engines/prover/lib",
+            "engines/prover/report",
             "engines/prover/rule",
             "engines/prover/rules/catch_up/passes",
             "engines/prover/rules/commutativity/runs",

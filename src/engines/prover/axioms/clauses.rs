@@ -40,11 +40,11 @@ enum HeadTime {
 }
 
 impl SymbolicRun<'_> {
-    /// Returns the axiom that the head of a clause holds, or is sent, if its body does. `index`
+    /// Returns the axiom that the head of a clause holds, or is sent, if its body does. `label`
     /// distinguishes it from those for other clauses of the predicate.
     ///
     /// Returns `None` if it would be false or useless, as for a message that may never arrive.
-    pub(super) fn forward_axiom(&self, index: usize, clause: &NormalClause) -> Option<Axiom> {
+    pub(super) fn forward_axiom(&self, label: &str, clause: &NormalClause) -> Option<Axiom> {
         let RunSetting { rules, structure, .. } = self.setting;
         let head = clause.head.predicate;
         let mut body = self.clause_body(clause, Direction::Forward);
@@ -63,7 +63,7 @@ impl SymbolicRun<'_> {
             _ if rules[head].kind == PredicateKind::Subset => return None,
             _ => self.holds(&clause.head, &time),
         };
-        let name = format!("rule.{}.{index}", rules[head].name);
+        let name = format!("rule.{}.{label}", rules[head].name);
         // The helper for a negation in a cube may only compare some of its columns, so we apply its
         // clause wherever the solver takes the head to be false.
         if !body.binds_all_in(&conclusion) {

@@ -115,7 +115,10 @@ impl SymbolicRun<'_> {
             axioms.extend(scope.instantiate(&["timers-stayed-set"], &suffix));
         }
         for (number, clause) in rules.clauses_of(index).enumerate() {
-            axioms.extend(self.forward_axiom(number, clause));
+            axioms.extend(self.forward_axiom(&number.to_string(), clause));
+            for (name, variant) in self.range_variants(clause) {
+                axioms.extend(self.forward_axiom(&format!("{number}-{name}"), &variant));
+            }
         }
         axioms
     }

@@ -9,22 +9,27 @@ use super::maps::{implication, is_in};
 use super::values::apply_to_variables;
 use crate::translate::ClausalProgram;
 use dedalus::function::Function;
-use smt::terms::{Axiom, FunctionSymbol, SmtTerm, Trigger};
+use smt::terms::{Axiom, FunctionSymbol, SmtTerm, Sort, Trigger};
+
+/// If a symbol stands for a function on sets, returns that function and the sort of the elements.
+pub(super) fn find<'r>(
+    rules: &'r ClausalProgram,
+    function: &FunctionSymbol,
+) -> Option<(&'r Function, &'r Sort)> {
+    let mut known = rules.set_functions.iter();
+    let known = known.find(|it| function.name.starts_with(&format!("function!{}/", it.index)))?;
+    Some((&rules.functions[known.index], &rules.class_sorts[&known.elements]))
+}
 
 pub(super) fn function_axioms(rules: &ClausalProgram, function: &FunctionSymbol) -> Vec<Axiom> {
-    let mut known = rules.set_functions.iter();
-    let Some(known) =
-        known.find(|known| function.name.starts_with(&format!("function!{}/", known.index)))
-    else {
-        return Vec::new();
-    };
-    let element = &SmtTerm::variable("e", rules.class_sorts[&known.elements].clone());
+    let Some((known, elements)) = find(rules, function) else { return Vec::new() };
+    let element = &SmtTerm::variable("e", elements.clone());
     let result = &apply_to_variables(function, "x");
     let has = |set: &SmtTerm| is_in(element, set);
     let axiom =
         |name, triggers: &[&SmtTerm], conclusion| implication(name, function, triggers, conclusion);
 
-    match (&rules.functions[known.index], result.parts()) {
+    match (known, result.parts()) {
         (Function::Contains, [set, wanted]) => {
             let is_zero = result.clone().equals(SmtTerm::integer(0));
             let is_member = is_in(wanted, set);

@@ -4,15 +4,21 @@
 use super::scope::PredicateScope;
 use super::{SymbolicRun, maps, set_terms};
 use crate::translate::sorts::overloaded;
-use crate::translate::{ClauseConstant, arithmetic, numbered_variables, precedes};
+use crate::translate::{
+    AggregateKind, ClausalProgram, ClauseConstant, ClauseLiteral, NormalClause, PredicateKind,
+    arithmetic, numbered_variables, precedes,
+};
 use dedalus::program::Value;
 use dedalus::program::rule::BinaryOperator::{Divide, Multiply, Subtract};
-use itertools::Itertools as _;
-use smt::terms::{Axiom, FunctionSymbol, SmtTerm, Sort, TermHead, Trigger};
+use itertools::{Itertools as _, iproduct};
+use smt::terms::{Axiom, FunctionSymbol, SmtOperator, SmtTerm, Sort, TermHead, Trigger};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The cost of the definition of `%`. Division slows the solver down, and is rarely needed.
 const REMAINDER_COST: u8 = 16;
+
+/// The cost of comparing a count with the size of a set of tuples.
+const ROW_COST: u8 = 8;
 
 /// The schemas of `theories/runs.smt2` for each sort of sets.
 const SET_SCHEMAS: [&str; 12] = [
@@ -44,7 +50,10 @@ impl SymbolicRun<'_> {
         functions.extend(value_functions(&axioms));
         for function in &functions {
             match base_name(function) {
-                Some("in") => axioms.extend(self.set_axioms(function, &functions)),
+                Some("in") => {
+                    axioms.extend(self.set_axioms(function, &functions));
+                    axioms.extend(row_axioms(function, &functions));
+                }
                 Some("remainder") => {
                     let divisors: BTreeSet<i64> =
                         rules.divisors.iter().map(|&(_, divisor)| divisor).collect();
@@ -78,12 +87,101 @@ impl SymbolicRun<'_> {
         if self.rules[self.rules.step].is_static() {
             schemas.push("subsets-are-nearly-as-large");
         }
+        if self.rules.clauses.iter().any(|clause| combines_counts(self.rules, clause)) {
+            schemas.extend(["unions-are-not-larger", "unions-are-not-smaller"]);
+        }
         if is_summed {
             schemas.push("equal-sets-have-equal-sums");
         }
         let suffix = format!(".{}", membership.name);
         PredicateScope::for_sets(self, set, element).instantiate(&schemas, &suffix)
     }
+}
+
+/// Whether a clause adds a count to another unknown number, or subtracts them. A clause that also
+/// multiplies is about quorums, which have laws of their own.
+fn combines_counts(rules: &ClausalProgram, clause: &NormalClause) -> bool {
+    let counts = rules.predicates.iter().filter(|predicate| {
+        matches!(predicate.kind, PredicateKind::Aggregate(AggregateKind::Count, _))
+    });
+    let classes = BTreeSet::from_iter(counts.filter_map(|count| count.classes.last()));
+
+    let mut terms = Vec::from_iter(&clause.head.arguments);
+    let mut counts = Vec::new();
+    for literal in &clause.body {
+        match literal {
+            ClauseLiteral::Test(formula) => terms.push(formula),
+            ClauseLiteral::Positive(atom) => {
+                let columns = atom.arguments.iter().zip(&rules[atom.predicate].classes);
+                counts.extend(columns.filter(|(_, it)| classes.contains(it)).map(|(it, _)| it));
+            }
+            ClauseLiteral::Negative(_) | ClauseLiteral::Match { .. } => {}
+        }
+    }
+    let is_count = |term: &SmtTerm| match term.head() {
+        TermHead::Function(function) => base_name(function) == Some("size"),
+        _ => counts.contains(&term),
+    };
+    let is_literal = |term: &SmtTerm| matches!(term.head(), TermHead::Integer(_));
+
+    let (mut adds, mut multiplies) = (false, false);
+    for term in terms {
+        term.visit(&mut |part| match (part.head(), part.parts()) {
+            (TermHead::Operator(SmtOperator::Add | SmtOperator::Subtract), operands) => {
+                adds |= operands.iter().any(is_count) && !operands.iter().any(is_literal);
+            }
+            (TermHead::Operator(SmtOperator::Multiply), _) => multiplies = true,
+            _ => {}
+        });
+    }
+    adds && !multiplies
+}
+
+/// Compares the group of a `count<X; Y>`, whose members are rows, with a set of tuples `(X, Y)`.
+///
+/// Different rows give different tuples. So if the group has no row whose tuple the set lacks, it
+/// is not larger than the set, and if it is as large, it has the row of each tuple. This holds
+/// whatever else the set contains, unlike the laws with the two exchanged.
+fn row_axioms(membership: &FunctionSymbol, functions: &BTreeSet<FunctionSymbol>) -> Vec<Axiom> {
+    let Some((group, columns @ [_, _, ..])) = membership.parameters.split_last() else {
+        return Vec::new();
+    };
+    let named = |name| functions.iter().filter(move |function| base_name(function) == Some(name));
+    let constructors = named("tuple").filter(|constructor| constructor.parameters == columns);
+
+    let mut axioms = Vec::new();
+    for (constructor, of_tuples) in iproduct!(constructors, named("in")) {
+        let [element, set] = &of_tuples.parameters[..] else { continue };
+        if *element != constructor.result {
+            continue;
+        }
+        let (group, set) =
+            (SmtTerm::variable("a", group.clone()), SmtTerm::variable("b", set.clone()));
+        let in_both = |prefix| {
+            let tuple = apply_to_variables(constructor, prefix);
+            let arguments = [tuple.parts(), std::slice::from_ref(&group)].concat();
+            (overloaded("in", arguments, Sort::Bool), maps::is_in(&tuple, &set), tuple)
+        };
+        let (has_row, has_tuple, tuple) = in_both("e");
+        let has_further_row =
+            SmtTerm::all([has_row.asked(0), has_tuple.negated()]).for_some(tuple.parts().to_vec());
+        let [rows, tuples] =
+            [&group, &set].map(|it| overloaded("size", vec![it.clone()], Sort::Int));
+        let (has_row, has_tuple, _) = in_both("d");
+
+        let mut add = |name, premise, conclusion, triggers: &[&SmtTerm]| {
+            let name = format!("{name}.{}.{}", constructor.name, of_tuples.name);
+            let triggers = triggers.iter().map(|&term| Trigger::Present(term.clone())).collect();
+            axioms
+                .push(Axiom { cost: ROW_COST, ..Axiom::new(name, triggers, premise, conclusion) });
+        };
+        let is_larger = tuples.clone().less(rows.clone());
+        add("rows-are-not-more", is_larger, has_further_row.clone(), &[&rows, &tuples]);
+        let is_large = SmtTerm::all([tuples.clone().at_most(rows.clone()), has_tuple.clone()]);
+        let is_complete = SmtTerm::any([has_row.asked(0), has_further_row]);
+        add("rows-are-all", is_large, is_complete, &[&rows, &tuples, &has_tuple]);
+    }
+    axioms
 }
 
 /// If a function is [`overloaded`], returns its name without the sorts.
@@ -224,7 +322,9 @@ fn set_literal_axioms(constructor: &FunctionSymbol) -> Vec<Axiom> {
     ];
     let has_listed = SmtTerm::all(listed.iter().map(contains).chain(bounds));
     let name = format!("lists-have-elements.{}", constructor.name);
-    let mut axioms = vec![unconditional(name, &[&set], has_listed)];
+    // A constant has a value in every model, so `{}` would not always be matched.
+    let triggers = if listed.is_empty() { &[][..] } else { &[&set] };
+    let mut axioms = vec![unconditional(name, triggers, has_listed)];
 
     if let Some(sort) = constructor.parameters.first() {
         let element = SmtTerm::variable("e", sort.clone());

@@ -19,6 +19,8 @@ pub(crate) enum ProofPart {
     /// No *reordered* state matches the cube with this number. Such a state results from a
     /// reachable one by applying updates in any order ([`crate::rules::commutativity`]).
     Reordered(usize),
+    /// No state [at rest](crate::rules::quiescence) matches the cube with this number.
+    AtRest(usize),
 }
 
 impl ProofPart {
@@ -26,7 +28,9 @@ impl ProofPart {
     pub(crate) fn cube_number(self) -> Option<usize> {
         match self {
             ProofPart::Required(_) => None,
-            ProofPart::Reached(number) | ProofPart::Reordered(number) => Some(number),
+            ProofPart::Reached(number)
+            | ProofPart::Reordered(number)
+            | ProofPart::AtRest(number) => Some(number),
         }
     }
 
@@ -58,6 +62,10 @@ pub(crate) struct Outline {
     /// The cubes whose consecution has a query for each trigger of the step.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub split: BTreeSet<usize>,
+    /// The guessed cubes that count as lemmas which stand before the written ones, in this order.
+    /// So their proofs may use induction on a recursive view, and the earlier ones.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub ordered: Vec<usize>,
     /// The cubes that need no queries because they restate a proved claim, with that claim.
     pub restated: BTreeMap<usize, ClaimId>,
     /// The cubes, by their numbers.
@@ -70,12 +78,17 @@ pub(crate) struct Outline {
 }
 
 impl Outline {
-    /// Whether each cube that a part names exists, and is to be proved for reachable states. That
-    /// is also the base case for reordered states.
+    /// Whether each cube that it names exists. One about reordered states must be proved for the
+    /// reachable ones too, which is its base case.
     pub(crate) fn is_well_formed(&self) -> bool {
-        self.parts.iter().filter_map(|part| part.cube_number()).all(|number| {
-            self.cubes.contains_key(&number) && self.parts.contains(&ProofPart::Reached(number))
-        })
+        let has_base_case = |part: &ProofPart| match *part {
+            ProofPart::Reordered(number) => self.parts.contains(&ProofPart::Reached(number)),
+            ProofPart::Required(_) | ProofPart::Reached(_) | ProofPart::AtRest(_) => true,
+        };
+        let of_parts = self.parts.iter().filter_map(|part| part.cube_number());
+        let mut numbers = of_parts.chain(self.ordered.iter().copied());
+        numbers.all(|number| self.cubes.contains_key(&number))
+            && self.parts.iter().all(has_base_case)
     }
 }
 
@@ -94,10 +107,11 @@ pub(crate) struct PartProof {
 pub(crate) struct Progress {
     pub system: Arc<SymbolicSystem>,
     pub cubes: BTreeMap<usize, Cube>,
-    /// The cubes that are proved, along with all that they assume.
+    /// The cubes that are proved, along with all that they assume or that is granted.
     pub proofs: BTreeMap<ProofPart, PartProof>,
     pub restated: BTreeMap<usize, ClaimId>,
     pub split: BTreeSet<usize>,
+    pub ordered: Vec<usize>,
     pub suspended: BTreeSet<ProofPart>,
 }
 
@@ -109,7 +123,17 @@ impl Progress {
             proofs: BTreeMap::new(),
             restated: BTreeMap::new(),
             split: BTreeSet::new(),
+            ordered: Vec::new(),
             suspended: BTreeSet::new(),
         }
+    }
+
+    /// Returns the parts that have a proof, as does all that they rest on.
+    pub(crate) fn proved_parts(&self) -> BTreeSet<ProofPart> {
+        let mut parts = BTreeSet::from_iter(self.proofs.keys().copied());
+        while let Some(&open) = parts.iter().find(|it| !self.proofs[it].needs.is_subset(&parts)) {
+            parts.remove(&open);
+        }
+        parts
     }
 }

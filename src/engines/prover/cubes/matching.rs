@@ -12,33 +12,42 @@ use smt::instantiation::PartialModel;
 use smt::terms::TermHead;
 use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
 
 const FIRST_SYMBOL: i64 = 1 << 60;
 const FIRST_COMPOUND: i64 = 1 << 61;
 
 /// A fact of a table.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub(crate) struct NumericRow {
     /// Its columns, as integers.
-    pub values: Vec<i64>,
+    pub values: Rc<[i64]>,
     /// In a run, the first step in which it holds. In a state, 0.
     pub first_step: u64,
     /// In a run, the last step in which it holds. In a state, 0.
     pub last_step: u64,
 }
 
-/// The facts of a run or of a state, with integers for their values.
-#[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
+impl NumericRow {
+    /// Returns a row of a state.
+    pub(crate) fn new(values: Vec<i64>) -> NumericRow {
+        NumericRow { values: values.into(), first_step: 0, last_step: 0 }
+    }
+}
+
+/// The facts of a run or of a state, with integers for their values. Successive states share the
+/// tables that have not changed.
+#[derive(Debug, Clone, Default)]
 pub(crate) struct NumericFacts {
-    pub rows: BTreeMap<RelationAspect, Vec<NumericRow>>,
+    pub rows: BTreeMap<RelationAspect, Rc<Vec<NumericRow>>>,
     /// The integers that stand for the constants of the program, if a solver has chosen them. A
     /// constant has one for each of its sorts.
     pub constants: BTreeMap<Value, BTreeSet<i64>>,
     /// For each tuple, set and map, the rows of a destructor, which start with the whole value.
-    pub parts: BTreeMap<(Destructor, i64), Vec<NumericRow>>,
+    pub parts: Rc<BTreeMap<(Destructor, i64), Vec<NumericRow>>>,
     /// The simulated values whose integers do not show their order: compound ones, and huge
     /// integers.
-    pub originals: BTreeMap<i64, Value>,
+    pub originals: Rc<BTreeMap<i64, Value>>,
 }
 
 impl NumericFacts {
@@ -49,7 +58,7 @@ impl NumericFacts {
         copies: &BTreeMap<RelationAspect, PredicateId>,
         model: &PartialModel,
     ) -> NumericFacts {
-        let rows = copies.keys().map(|&table| (table, Vec::new())).collect();
+        let rows = copies.keys().map(|&table| (table, Rc::default())).collect();
         let mut facts = NumericFacts { rows, ..NumericFacts::default() };
         for entry in &model.facts {
             match (entry.function.name.split_once('/'), &entry.arguments[..]) {
@@ -90,8 +99,9 @@ impl NumericFacts {
     /// Gives each constant the same integer in all sorts, which matching needs. That is the least
     /// one, because only the values of ordered sorts are small and must keep their order.
     pub(crate) fn with_merged_constants(mut self) -> NumericFacts {
-        let rows = self.rows.values_mut().chain(self.parts.values_mut()).flatten();
-        for value in rows.flat_map(|row| &mut row.values) {
+        let parts = Rc::make_mut(&mut self.parts).values_mut();
+        let rows = self.rows.values_mut().map(Rc::make_mut).chain(parts).flatten();
+        for value in rows.flat_map(|row| Rc::make_mut(&mut row.values)) {
             let aliases = self.constants.values().find(|aliases| aliases.contains(value));
             *value = aliases.and_then(BTreeSet::first).copied().unwrap_or(*value);
         }
@@ -110,7 +120,18 @@ impl NumericFacts {
 
     /// Returns the facts of a table.
     pub(crate) fn rows_of(&self, table: RelationAspect) -> &[NumericRow] {
-        self.rows.get(&table).map_or(&[], Vec::as_slice)
+        self.rows.get(&table).map_or(&[], |rows| rows)
+    }
+
+    /// Like [`Self::rows_of`], for changing them.
+    pub(crate) fn rows_mut(&mut self, table: RelationAspect) -> &mut Vec<NumericRow> {
+        Rc::make_mut(self.rows.entry(table).or_default())
+    }
+
+    /// Returns the integer that stands for a constant of the program.
+    pub(crate) fn constant(&self, value: Value) -> i64 {
+        let chosen = self.constants.get(&value).and_then(BTreeSet::first);
+        chosen.copied().unwrap_or_else(|| NumericFacts::encode(value))
     }
 
     /// Returns the size of a state, without its ghosts.
@@ -129,11 +150,13 @@ impl NumericFacts {
 
     /// Notes that a fact holds in a step, which becomes its last one.
     pub(crate) fn add_in_step(&mut self, table: RelationAspect, values: Vec<i64>, step: u64) {
-        let rows = self.rows.entry(table).or_default();
-        match rows.binary_search_by(|row| row.values.cmp(&values)) {
-            Ok(index) => rows[index].last_step = step,
+        let rows = self.rows_of(table);
+        match rows.binary_search_by(|row| row.values[..].cmp(&values)) {
+            Ok(index) if rows[index].last_step == step => {}
+            Ok(index) => self.rows_mut(table)[index].last_step = step,
             Err(index) => {
-                rows.insert(index, NumericRow { values, first_step: step, last_step: step })
+                let row = NumericRow { values: values.into(), first_step: step, last_step: step };
+                self.rows_mut(table).insert(index, row);
             }
         }
     }
@@ -147,12 +170,10 @@ impl NumericFacts {
     pub(crate) fn add_value(&mut self, value: Value) {
         let whole = Self::encode(value);
         // Values share their parts, so visiting each occurrence could take exponential time.
-        if whole < FIRST_SYMBOL
-            || value.symbol().is_some()
-            || self.originals.insert(whole, value).is_some()
-        {
+        if whole < FIRST_SYMBOL || value.symbol().is_some() || self.originals.contains_key(&whole) {
             return;
         }
+        Rc::make_mut(&mut self.originals).insert(whole, value);
         let Some(compound) = value.compound() else { return };
         let parts: Vec<i64> = compound.parts().iter().copied().map(Self::encode).collect();
         match compound.shape() {
@@ -179,6 +200,19 @@ impl NumericFacts {
         self.originals.values().any(|value| value.integer().is_some())
     }
 
+    /// Whether a comparison of two values is true.
+    #[inline]
+    pub(crate) fn passes(&self, comparator: Comparator, left: i64, right: i64) -> bool {
+        match comparator {
+            Comparator::Eq => left == right,
+            Comparator::Ne => left != right,
+            Comparator::Lt => self.compare(left, right).is_lt(),
+            Comparator::Le => self.compare(left, right).is_le(),
+            Comparator::Gt => self.compare(left, right).is_gt(),
+            Comparator::Ge => self.compare(left, right).is_ge(),
+        }
+    }
+
     fn compare(&self, left: i64, right: i64) -> Ordering {
         if left.min(right) >= FIRST_COMPOUND
             && let (Some(left), Some(right)) =
@@ -190,13 +224,9 @@ impl NumericFacts {
     }
 
     fn add_parts(&mut self, destructor: Destructor, whole: i64, parts: &[i64]) {
-        let rows = self.parts.entry((destructor, whole)).or_default();
+        let rows = Rc::make_mut(&mut self.parts).entry((destructor, whole)).or_default();
         if !rows.iter().any(|row| row.values[1..] == *parts) {
-            rows.push(NumericRow {
-                values: [&[whole], parts].concat(),
-                first_step: 0,
-                last_step: 0,
-            });
+            rows.push(NumericRow::new([&[whole], parts].concat()));
         }
     }
 
@@ -204,11 +234,16 @@ impl NumericFacts {
     pub(crate) fn satisfies(&self, cube: &Cube, binding: &mut [Option<i64>]) -> bool {
         Join { facts: self, binding, visits: 0 }.has_match(cube)
     }
+
+    /// Whether a comparison is true under a binding of its variables.
+    pub(crate) fn passes_test(&self, test: &CubeComparison, binding: &mut [Option<i64>]) -> bool {
+        Join { facts: self, binding, visits: 0 }.may_pass(test)
+    }
 }
 
 /// Finds matches of a cube.
 pub(crate) struct CubeMatcher {
-    cube: Cube,
+    pub cube: Cube,
     /// The values of its variables, after a successful match.
     pub binding: Vec<Option<i64>>,
     /// The effort so far: 1 for each row that it has looked at, and 2 for each partial match.
@@ -246,11 +281,6 @@ impl CubeMatcher {
             rows.push(row);
         }
         rows
-    }
-
-    /// Whether the cube has a match in one of the states. It gives up after `max_visits`.
-    pub(crate) fn matches_any(&mut self, states: &[NumericFacts], max_visits: u64) -> bool {
-        states.iter().any(|state| self.visits < max_visits && self.matches(state))
     }
 }
 
@@ -349,7 +379,7 @@ impl Join<'_> {
         let fits = |(&operand, &value): (&Operand, &i64)| {
             self.evaluate(operand).is_none_or(|expected| expected == value)
         };
-        self.facts.rows_of(table).iter().any(|row| operands.iter().zip(&row.values).all(fits))
+        self.facts.rows_of(table).iter().any(|row| operands.iter().zip(&*row.values).all(fits))
     }
 
     /// Whether a comparison is true, or has a variable that is still unbound.
@@ -359,14 +389,7 @@ impl Join<'_> {
         }
         let Some(left) = self.evaluate(left) else { return true };
         let Some(right) = self.evaluate(right) else { return true };
-        match comparator {
-            Comparator::Eq => left == right,
-            Comparator::Ne => left != right,
-            Comparator::Lt => self.facts.compare(left, right).is_lt(),
-            Comparator::Le => self.facts.compare(left, right).is_le(),
-            Comparator::Gt => self.facts.compare(left, right).is_gt(),
-            Comparator::Ge => self.facts.compare(left, right).is_ge(),
-        }
+        self.facts.passes(comparator, left, right)
     }
 
     fn computes_with_non_integer(&self, operand: Operand) -> bool {
@@ -383,13 +406,7 @@ impl Join<'_> {
     fn evaluate(&self, operand: Operand) -> Option<i64> {
         Some(match operand {
             Operand::Variable(variable) => self.binding[variable]?,
-            Operand::Constant(value) => self
-                .facts
-                .constants
-                .get(&value)
-                .and_then(BTreeSet::first)
-                .copied()
-                .unwrap_or_else(|| NumericFacts::encode(value)),
+            Operand::Constant(value) => self.facts.constant(value),
             Operand::Plus(variable, offset) => self.binding[variable]?.saturating_add(offset),
             Operand::Remainder(variable, divisor) => self.binding[variable]? % divisor,
         })

@@ -16,7 +16,8 @@ use std::collections::BTreeMap;
 const STAMP_KEYWORDS: [&str; 2] = ["from", "at"];
 const STAMP_VARIABLES: [&str; 2] = ["From", "At"];
 
-/// Whether a cube is about states and names no generated relation, so that a lemma can state it.
+/// Whether a cube is about states or static facts, and names no generated relation, so that a
+/// lemma can state it.
 pub(crate) fn is_writable(cube: &Cube, program: &Program, rules: &ClausalProgram) -> bool {
     let has_name = |predicate: PredicateId| {
         let whole = rules.merged_from(predicate).unwrap_or(predicate);
@@ -37,7 +38,8 @@ pub(crate) fn is_writable(cube: &Cube, program: &Program, rules: &ClausalProgram
         matches!(aspect, Aspect::Flying | Aspect::Sent)
             && parts.any(|part| program.connection_helper(relation, part).is_some())
     };
-    cube.is_about_states()
+    let is_static = tables(cube).all(|(_, predicate)| rules[predicate].is_static());
+    (cube.is_about_states() || is_static)
         && !tables(cube).any(is_redirected)
         && tables(cube).all(|(_, predicate)| has_name(predicate))
         && !may_divide_size

@@ -5,8 +5,9 @@
 //! They come from a fixed list of templates, and simulated states discard the false ones. Like any
 //! other cube, each is proved if a proof uses it.
 
+use super::StateSamples;
 use crate::cubes::Aspect::{self, Flying, Kept, Plain, Sent};
-use crate::cubes::{self, Cube, CubeMatcher, Destructor, NumericFacts, Operand, RelationAspect};
+use crate::cubes::{self, Cube, Destructor, Operand, RelationAspect};
 use crate::translate::{
     AggregateKind, ArrivalKind, ClassIndex, ClausalProgram, ClauseAtom, ClauseLiteral,
     NormalClause, PredicateId, PredicateKind, STAMP, TimeDomain, ValuePart,
@@ -16,19 +17,16 @@ use dedalus::program::Value;
 use dedalus::program::cube::Operand::{Constant, Variable};
 use smt::terms::{SmtOperator, SmtTerm, TermHead};
 
-/// Templates are simple, so this many states are enough to test them.
-const MAX_STATES: usize = 3000;
-
 /// Collects the candidates that no simulated state refutes.
 pub(super) struct Templates<'t> {
     pub rules: &'t ClausalProgram,
-    states: &'t [NumericFacts],
+    samples: &'t StateSamples<'t>,
     pub found: Vec<Cube>,
 }
 
 impl<'t> Templates<'t> {
-    pub(super) fn new(rules: &'t ClausalProgram, states: &'t [NumericFacts]) -> Self {
-        Templates { rules, states: &states[..states.len().min(MAX_STATES)], found: Vec::new() }
+    pub(super) fn new(rules: &'t ClausalProgram, samples: &'t StateSamples<'t>) -> Self {
+        Templates { rules, samples, found: Vec::new() }
     }
 
     pub(super) fn add_all(&mut self) {
@@ -58,7 +56,7 @@ impl<'t> Templates<'t> {
     }
 
     pub(super) fn is_sampled(&self, cube: &Cube) -> bool {
-        CubeMatcher::new(cube).matches_any(self.states, u64::MAX)
+        self.samples.has_match(cube)
     }
 
     /// Adds the first candidate that no state matches, and returns whether there is one.

@@ -2,7 +2,8 @@
 //! Samples only discard guesses, so no proof depends on them.
 //!
 //! [`SampledRuns`] has the facts of whole runs, for lemmas. [`reachable`] collects single states,
-//! for inductive invariants, and [`fair_runs`] compares runs with each other, for confluence.
+//! for inductive invariants, [`steps`] collects steps, for measures of progress, and [`fair_runs`]
+//! compares runs with each other, for confluence.
 #![expect(
     clippy::disallowed_fields,
     clippy::disallowed_methods,
@@ -13,11 +14,14 @@ mod fair_runs;
 mod hints;
 mod reachable;
 mod recorder;
+mod steps;
+mod violations;
 
 pub(crate) use fair_runs::RefutedClaims;
 pub use hints::refute_hints;
-pub use reachable::SimulatedViolation;
-pub(crate) use reachable::{SampleSet, SampledStep, find_violation, sample_states, sample_steps};
+pub(crate) use reachable::{StateSamples, StateScope};
+pub(crate) use steps::{SampledStep, sample_steps};
+pub use violations::SimulatedViolation;
 
 use crate::context::Context;
 use crate::cubes::{Aspect, NumericFacts};

@@ -1,5 +1,7 @@
-//! The two further inductions that the proof of an [ordered lemma](crate::claims::Ledger::lemmas)
-//! may use.
+//! The two further inductions that the proof of an *ordered lemma* may use. These are first the
+//! [guesses that the outline orders](crate::claims::Outline::ordered), and then the
+//! [written lemmas](crate::claims::Ledger::lemmas). A cube that is listed twice has its first
+//! place.
 //!
 //! **Soundness.** Suppose that some cube of an invariant has a match in some run. Take
 //!
@@ -18,7 +20,7 @@
 //! (3) does not apply to a recursion with a lattice.
 //!
 //! A lemma with `finally` is about one state at rest. If that state has a match, it has one with a
-//! shortest derivation, so (3) applies there too.
+//! shortest derivation, so (3) applies there too. The same goes for a guess about states at rest.
 
 use super::{Induction, Obligation};
 use crate::cubes::{self, Aspect, Cube};
@@ -45,18 +47,18 @@ impl Induction<'_, '_> {
     ) {
         let Some(position) = self.position_of(number) else {
             // Any other cube comes after all ordered lemmas. After a step, it has the static ones.
-            let lemmas =
-                self.prover.ledger.lemmas.iter().filter_map(|lemma| self.number_of(&lemma.cube));
-            let needed =
-                lemmas.filter(|&it| matches!(version, Version::Start) && self.is_static(it));
-            query.earlier.extend(needed.map(|lemma| (lemma, version)));
+            for lemma in self.ordered_cubes().filter_map(|cube| self.number_of(cube)) {
+                let is_needed = match version {
+                    Version::Start => self.is_static(lemma),
+                    _ => !self.is_static(lemma) && self.outline.ordered.contains(&lemma),
+                };
+                if is_needed {
+                    query.earlier.push((lemma, version));
+                }
+            }
             return;
         };
-        plant_bug!(
-            self.context.omitted,
-            "only earlier",
-            position = self.prover.ledger.lemmas.len()
-        );
+        plant_bug!(self.context.omitted, "only earlier", position = usize::MAX);
 
         // What an ordinary lemma says after the step follows from the hypotheses of the query
         // anyway. So it is left out, unless the solver has already given up once.
@@ -65,8 +67,8 @@ impl Induction<'_, '_> {
                 || self.recursion(&self.outline.cubes[&number], version).is_some()
         };
         let wants_all = is_special(number) || self.outline.split.contains(&number);
-        for lemma in &self.prover.ledger.lemmas[..position] {
-            let Some(earlier) = self.number_of(&lemma.cube) else { continue };
+        for lemma in self.ordered_cubes().take(position) {
+            let Some(earlier) = self.number_of(lemma) else { continue };
             let is_assumed_already = matches!(version, Version::After) && self.is_static(earlier);
             if (wants_all || is_special(earlier)) && !is_assumed_already {
                 query.earlier.push((earlier, version));
@@ -92,12 +94,20 @@ impl Induction<'_, '_> {
 
     /// Returns the index of a cube among the ordered lemmas.
     fn position_of(&self, number: usize) -> Option<usize> {
-        self.prover.ledger.lemmas.iter().position(|lemma| lemma.cube == self.outline.cubes[&number])
+        self.ordered_cubes().position(|lemma| *lemma == self.outline.cubes[&number])
+    }
+
+    /// Iterates over the ordered lemmas. None is prophetic, even if a certificate says so: such a
+    /// cube rests on the others in a later state, so these must do without it.
+    fn ordered_cubes(&self) -> impl Iterator<Item = &Cube> {
+        let guessed = self.outline.ordered.iter().map(|number| &self.outline.cubes[number]);
+        let guessed = guessed.filter(|cube| !cubes::is_prophetic(cube));
+        guessed.chain(self.prover.ledger.lemmas.iter().map(|lemma| &lemma.cube))
     }
 
     /// If the first atom of a cube is about a recursive view, returns the copy in which the rules
     /// derive its new facts.
-    fn recursion(&self, cube: &Cube, version: Version) -> PredicateCopy {
+    pub(super) fn recursion(&self, cube: &Cube, version: Version) -> PredicateCopy {
         let &(table @ (aspect, view), _) = cube.present.first()?;
         let StepEncoding { program: rules, structure, .. } = &self.system.encoding;
         let component = structure.deductive_component[view];

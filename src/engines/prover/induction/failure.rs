@@ -1,27 +1,31 @@
 //! Explains why no inductive invariant was found. The search meets many counterexamples, of which
 //! the user sees one, if possible with a suggested lemma that would exclude it.
 
+use super::solve::near_goal;
 use super::{Induction, Obligation, story};
 use crate::claims::ProofPart;
 use crate::counterexample::{CandidateCounterexample, Remark};
-use crate::cubes::{self, Aspect, Cube, CubeMatcher};
-use crate::guess::SampleSet;
+use crate::cubes::{self, Aspect, Cube, NumericFacts};
 use crate::meter::{Allowance, Metered as _};
-use crate::rations::STEP_QUERY;
+use crate::rations::NEARBY_WORK;
+use crate::rule::Prover;
 use crate::system::Version;
 use crate::translate::predicate_of;
 use smt::instantiation::{PartialModel, QueryResult, SmallModel, Stride};
 use std::collections::BTreeSet;
 
+/// The horizons within which to look for the state on which the solver is stuck.
+const STUCK_HORIZONS: [u32; 3] = [64, 40, 24];
+
 /// A counterexample to an obligation.
 pub(super) struct Failure {
     pub obligation: Obligation,
-    /// The model of the solver, which is empty if the work ran out.
-    pub model: PartialModel,
+    /// The model of the solver, unless the work ran out.
+    pub model: Option<PartialModel>,
     /// The invariant at that time, which the counterexample satisfies.
     pub assumed: BTreeSet<ProofPart>,
-    /// The number of a cube that would exclude it.
-    pub guess: Option<usize>,
+    /// A guess that would exclude it.
+    pub guess: Option<ProofPart>,
 }
 
 /// How much a failure tells the user, in ascending order.
@@ -91,7 +95,7 @@ impl Induction<'_, '_> {
         failures.sort_by_key(|failure| std::cmp::Reverse(self.relevance(failure, attempted)));
         let first_plausible = failures
             .iter()
-            .position(|failure| failure.guess.is_none_or(|number| self.is_plausible(number)));
+            .position(|failure| failure.guess.is_none_or(|guess| self.is_plausible(guess)));
         if let Some(index) = first_plausible {
             self.report(failures.swap_remove(index));
         } else if let Some(failure) = failures.into_iter().next() {
@@ -101,10 +105,9 @@ impl Induction<'_, '_> {
     }
 
     fn relevance(&self, failure: &Failure, attempted: &BTreeSet<ProofPart>) -> Relevance {
-        let Some(number) = failure.guess else { return Relevance::NoGuess };
-        let part = ProofPart::Reached(number);
+        let Some(part) = failure.guess else { return Relevance::NoGuess };
         if attempted.contains(&part) && self.first_unproved(part).is_some() {
-            let has_several_atoms = self.outline.cubes[&number].present.len() > 1;
+            let has_several_atoms = self.cube_of(part).is_some_and(|cube| cube.present.len() > 1);
             Relevance::UnprovedGuess { has_several_atoms }
         } else {
             Relevance::Resolved
@@ -113,7 +116,8 @@ impl Induction<'_, '_> {
 
     /// Whether a guess is worth the user's time: a lemma can state it, the program has no similar
     /// lemma yet, and it also survives runs that it was not fitted to.
-    fn is_plausible(&mut self, number: usize) -> bool {
+    fn is_plausible(&mut self, guess: ProofPart) -> bool {
+        let ProofPart::Reached(number) = guess else { return false };
         let cube = &self.outline.cubes[&number];
         let tables = |cube: &Cube| BTreeSet::from_iter(cubes::tables(cube));
         let resembles_hint =
@@ -123,30 +127,29 @@ impl Induction<'_, '_> {
         {
             return false;
         }
-        !CubeMatcher::new(cube).matches_any(
-            &self.prover.guesser.sampled_states(SampleSet::HeldOut, &mut self.prover.meter),
-            8 * STEP_QUERY,
-        )
+        let Prover { guesser, meter, .. } = self.prover;
+        let samples = guesser.samples(meter);
+        samples.add_fresh_runs(meter);
+        !samples.has_match(cube)
     }
 
-    /// If the solver has given up, looks for a counterexample [without](Self::with_cut_recursion)
-    /// derivations.
-    fn without_derivations(&mut self, failure: &Failure) -> Option<Failure> {
-        if !failure.model.facts.is_empty() {
-            return None;
-        }
-        let obligation = self.with_cut_recursion(&failure.obligation)?;
-        let allowance = Allowance { query: STEP_QUERY, ..self.prover.meter.allow_explanation() };
+    /// If the solver has given up, returns a model of the instances near the goal.
+    fn stuck_model(&mut self, failure: &Failure) -> Option<PartialModel> {
+        let allowance = Allowance { query: NEARBY_WORK, ..self.prover.meter.allow_explanation() };
         let current = std::mem::replace(&mut self.outline.parts, failure.assumed.clone());
-        let result = self.within(allowance, |induction| induction.decide(&obligation, STEP_QUERY));
+        let model = self.within(allowance, |induction| {
+            STUCK_HORIZONS.into_iter().find_map(|horizon| {
+                match induction.solve_within(&failure.obligation, horizon, NEARBY_WORK) {
+                    QueryResult::Saturated(model) => Some(model),
+                    QueryResult::Unsatisfiable(_) | QueryResult::Exhausted(_) => None,
+                }
+            })
+        });
         self.outline.parts = current;
-
-        let QueryResult::Saturated(model) = result else { return None };
-        Some(Failure { obligation, model, assumed: failure.assumed.clone(), guess: None })
+        model
     }
 
-    pub(super) fn report(&mut self, failure: Failure) {
-        let failure = self.without_derivations(&failure).unwrap_or(failure);
+    fn report(&mut self, mut failure: Failure) {
         let is_shown = self.work_for_guesses > 0 || self.prover.meter.allowance.must_explain;
         let mut complete = failure.obligation.clone();
         if complete.is_about_step {
@@ -156,32 +159,51 @@ impl Induction<'_, '_> {
                 .chain(self.system.step.sent.values().copied());
             complete.encoding.also_reported.extend(effects);
         }
-        let smaller = if is_shown && !failure.model.facts.is_empty() {
+        if is_shown && failure.model.is_none() && !self.has_large_queries() {
+            failure.model = self.stuck_model(&failure);
+        }
+        let smaller = if is_shown && failure.model.is_some() {
             self.shrink(&failure, complete.clone())
         } else {
             None
         };
 
-        let lemma = failure.guess.map(|number| self.outline.cubes[&number].clone());
-        let models = smaller
-            .iter()
-            .map(|model| (&complete, model))
-            .chain([(&failure.obligation, &failure.model)]);
-        let candidates = models.map(|(obligation, model)| {
+        let is_decided =
+            smaller.is_some() || failure.model.as_ref().is_some_and(|model| !model.is_truncated);
+        let model = failure.model.as_ref().map(near_goal).unwrap_or_default();
+        let mut models = Vec::from_iter(smaller.iter().map(|model| (&complete, model)));
+        if models.is_empty() || !model.is_truncated {
+            models.push((&failure.obligation, &model));
+        }
+        let lemma = failure.guess.and_then(|guess| self.cube_of(guess)).cloned();
+        let candidates = models.into_iter().map(|(obligation, model)| {
             story::from_obligation(self, obligation, model, lemma.as_ref())
         });
         // The smaller counterexample comes first, so it wins a tie.
         self.counterexample = candidates.min_by_key(Rank::of);
+
+        let is_recursive = self.has_recursive_fact(&failure.obligation, &model);
         if let Some(found) = &mut self.counterexample
-            && failure.obligation.cuts_recursion
+            && !is_decided
         {
-            found.remarks.push(Remark::CutRecursion);
+            found.remarks.push(Remark::Undecided);
+            if is_recursive {
+                found.remarks.push(Remark::UnfinishedDerivation);
+            }
         }
+    }
+
+    /// Whether a model shows a fact of a recursive view.
+    fn has_recursive_fact(&self, obligation: &Obligation, model: &PartialModel) -> bool {
+        let mut tables = self.visible_tables(obligation.aspects, None);
+        tables.retain(|&(_, view), _| self.system.encoding.structure.is_recursive[view]);
+        let facts = NumericFacts::in_model(&obligation.encoding.rules, &tables, model);
+        facts.rows.values().any(|rows| !rows.is_empty())
     }
 
     /// Looks for a small counterexample to the same obligation that the same guess excludes.
     fn shrink(&mut self, failure: &Failure, mut query: Obligation) -> Option<PartialModel> {
-        if let Some(number) = failure.guess {
+        if let Some(number) = failure.guess.and_then(ProofPart::cube_number) {
             let reordered = self.reordered_state_for(number, &failure.obligation);
             let matches_guess =
                 self.encode_cube(&mut query.encoding, number, Version::Before, reordered);

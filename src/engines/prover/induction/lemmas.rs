@@ -1,27 +1,28 @@
 //! Checks the lemmas that the user wrote, which is the first stage of the [route](crate::schedule).
 //!
 //! As in Ivy, a lemma is to blame only if a step breaks it although all lemmas held before. So each
-//! is a separate problem, and they are solved on all threads. A problem gets its own solver and a
-//! fixed amount of work, and whatever follows the first failure is discarded, so the result does
-//! not depend on the number of threads.
+//! is a separate problem, and one check finds all that fail:
+//!
+//! 1. Simulated states show which lemmas are false.
+//! 2. The others are tried on all threads. Each gets its own solver and a fixed amount of work, so
+//!    the result does not depend on the number of threads.
+//! 3. Those that are left get the help of guesses, one after the other.
+//! 4. If the solver has only given up, it gets a share of the work that remains.
 
 use super::Induction;
-use super::failure::Failure;
-use super::search::OpenObligation;
 use crate::claims::{PartProof, Progress, ProofPart};
-use crate::counterexample::CandidateCounterexample;
-use crate::cubes::{self, Cube};
-use crate::guess::{SimulatedViolation, find_violation};
-use crate::meter::Metered as _;
-use crate::rations::{self, STEP_QUERY};
+use crate::counterexample::{CandidateCounterexample, Remark};
+use crate::cubes::Cube;
+use crate::guess::SimulatedViolation;
+use crate::meter::{Allowance, Metered as _};
+use crate::rations;
 use crate::rule::Prover;
 use crate::support::assumptions_of_hint;
-use crate::translate::{AggregateKind, PredicateKind, ProofAssumption};
-use dedalus::plant_bug;
+use crate::translate::ProofAssumption;
 use dedalus::program::HintKind;
 use smt::ground::with_fresh_context;
-use std::collections::BTreeSet;
-use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::atomic::{AtomicU64, Ordering};
 
 /// What is known about a lemma that only proofs read.
 #[derive(Debug, Clone)]
@@ -36,9 +37,9 @@ pub enum HintStatus {
     /// It follows from the other lemmas, of which some are not proved. One with `finally` may also
     /// be waiting for the proof that the state settles.
     Conditional,
-    /// The solver gave up. This names the obligation that is left, if there is one.
-    Unknown(Option<String>),
-    /// The route has ended before this lemma.
+    /// The solver gave up. This has the obligation that is left, if there is one.
+    Unknown(Option<CandidateCounterexample>),
+    /// The work has ended before this lemma.
     Unchecked,
 }
 
@@ -46,74 +47,133 @@ impl HintStatus {
     /// Returns the obligation that has failed, with a state if the solver has found one.
     pub fn counterexample(&self) -> Option<CandidateCounterexample> {
         match self {
-            HintStatus::NotInductive(found) => Some(found.clone()),
-            HintStatus::Unknown(Some(left)) => Some(CandidateCounterexample::without_facts(left)),
+            HintStatus::NotInductive(found) | HintStatus::Unknown(Some(found)) => {
+                Some(found.clone())
+            }
             _ => None,
         }
+    }
+
+    /// Returns the run that violates the lemma, if it is false.
+    pub fn violation(&self) -> Option<&SimulatedViolation> {
+        if let HintStatus::False(run) = self { Some(run) } else { None }
     }
 
     /// Returns the status of a lemma whose proof has ended with this counterexample.
     pub(crate) fn after(counterexample: Option<CandidateCounterexample>) -> HintStatus {
         match counterexample {
-            Some(found) if found.has_state() => HintStatus::NotInductive(found),
-            other => HintStatus::Unknown(other.and_then(|found| found.obligation)),
+            Some(found) if found.has_state() && !found.is_undecided() => {
+                HintStatus::NotInductive(found)
+            }
+            other => HintStatus::Unknown(other),
         }
     }
 }
 
 /// What a thread has found out about one part.
-struct PartResult {
-    result: Result<PartProof, Box<OpenObligation>>,
+struct WorkerResult {
+    proof: Option<PartProof>,
     /// Whether it has split the consecution.
     is_split: bool,
     queries: u64,
     work: u64,
 }
 
-/// How far the check of the [ordered lemmas](crate::claims::Ledger::lemmas) has come.
+/// The result for the [ordered lemmas](crate::claims::Ledger::lemmas), by their positions.
 #[derive(Default)]
 pub(crate) struct LemmaCheck {
-    /// The number of leading lemmas that follow from all lemmas together.
-    passed: usize,
-    /// The position of the first lemma that fails, and why it does.
-    pub failed: Option<(usize, HintStatus)>,
+    /// Those that follow from all lemmas together.
+    passed: BTreeSet<usize>,
+    /// Why each of the others fails.
+    pub failed: BTreeMap<usize, HintStatus>,
 }
 
 impl LemmaCheck {
-    /// Checks the lemmas, and records the first that fails.
+    /// Checks the lemmas. Those that fail stay [granted](crate::claims::Ledger::granted).
     pub(crate) fn run(&mut self, prover: &mut Prover<'_>) {
         let Some(mut induction) = Induction::start(prover, None) else { return };
-        let failure =
-            induction.first_false_lemma().or_else(|| induction.first_open_lemma(&mut self.passed));
+        induction.grant_stated_cubes();
+        let mut open = BTreeMap::new();
+        for (position, lemma) in induction.prover.ledger.lemmas.clone().into_iter().enumerate() {
+            let Some(part) = induction.part_for(&lemma.cube) else {
+                // The transition system cannot express it.
+                self.failed.insert(position, HintStatus::Unknown(None));
+                continue;
+            };
+            // The searches test the lemmas without keywords.
+            if lemma.claim.is_none()
+                && let Some(run) = induction.find_violation(&lemma.cube)
+            {
+                self.failed.insert(position, HintStatus::False(Box::new(run)));
+            } else {
+                open.insert(position, part);
+            }
+        }
+
+        induction.prove_most(&Vec::from_iter(open.values().copied()));
+        self.finish(&mut induction, &mut open);
         induction.save_progress();
+
         // An interrupted query says nothing about its lemma.
-        let is_interrupted = prover.context.budget.check().is_err();
-        self.failed = if is_interrupted { None } else { failure };
+        if prover.context.budget.check().is_err() {
+            self.failed.clear();
+        }
+        let ledger = &mut prover.ledger;
+        ledger.granted = self.failed.keys().map(|&it| ledger.lemmas[it].cube.clone()).collect();
     }
 
-    /// Returns whether a lemma has failed, but is proved by now. If the attempt guesses, the lemma
-    /// gets a few guesses first.
-    pub(crate) fn is_repaired(&self, prover: &mut Prover<'_>) -> bool {
-        let Some((position, _)) = self.failed else { return false };
-        let cube = prover.ledger.lemmas[position].cube.clone();
-        prover.within(prover.meter.allow_explanation(), |prover| {
-            let Some(mut induction) = Induction::start(prover, None) else { return false };
-            let Some(part) = induction.part_for(&cube) else { return false };
-            if induction.prover.meter.may_guess() {
-                induction.work_for_guesses = rations::REPAIR_GUESSES.of(STEP_QUERY);
-                induction.explains = false;
-                induction.establish(part);
-                induction.save_progress();
+    /// Takes steps 3 and 4 for the open lemmas.
+    fn finish(&mut self, induction: &mut Induction<'_, '_>, open: &mut BTreeMap<usize, ProofPart>) {
+        let route = induction.context.limits.route;
+        let meter = &induction.prover.meter;
+        let count = open.values().filter(|&&it| induction.first_unproved(it).is_some()).count();
+        induction.work_for_guesses =
+            meter.for_guesses(rations::REPAIR_GUESSES, meter.total_left()) / count.max(1) as u64;
+        self.judge_each(induction, open, route);
+
+        induction.work_for_guesses = 0;
+        open.retain(|position, _| self.failed.contains_key(position));
+        let is_stuck = |status: &HintStatus| {
+            let left = status.counterexample().filter(CandidateCounterexample::is_undecided);
+            left.is_some_and(|left| !left.remarks.contains(&Remark::UnfinishedDerivation))
+        };
+        let left = rations::STUCK_QUERIES.of(induction.prover.meter.total_left());
+        let work = left / open.len().max(1) as u64;
+        if self.failed.values().all(is_stuck) && work > route && induction.context.limits.is_last {
+            induction.guesses_routine = false;
+            self.judge_each(induction, open, work);
+        }
+    }
+
+    fn judge_each(
+        &mut self,
+        induction: &mut Induction<'_, '_>,
+        lemmas: &BTreeMap<usize, ProofPart>,
+        query: u64,
+    ) {
+        for (&position, &part) in lemmas {
+            let meter = &induction.prover.meter;
+            let allowance = Allowance { query, ..meter.allow(u64::MAX) };
+            let is_open = induction.first_unproved(part).is_some();
+            if is_open && meter.total_left() == 0 {
+                self.failed.entry(position).or_insert(HintStatus::Unchecked);
+            } else if !is_open || induction.within(allowance, |it| it.establish(part)) {
+                self.failed.remove(&position);
+                self.passed.insert(position);
+            } else {
+                self.failed.insert(position, HintStatus::after(induction.counterexample.take()));
             }
-            induction.first_unproved(part).is_none()
-        })
+        }
     }
 
     /// Returns the result for a hint about states, unless it is unchecked.
     pub(crate) fn judge(&self, prover: &mut Prover<'_>, hint: &Cube) -> Option<HintStatus> {
         let induction = Induction::start(prover, None)?;
         if let Some(part) = induction.part_for(hint)
-            && induction.first_unproved(part).is_none()
+            && induction
+                .with_dependencies(vec![part])
+                .iter()
+                .all(|it| induction.proofs.contains_key(it))
         {
             let parts = induction.with_dependencies(vec![part]);
             let queries = parts.iter().flat_map(|part| &induction.proofs[part].queries);
@@ -125,18 +185,28 @@ impl LemmaCheck {
             return Some(HintStatus::Proved(assumptions_of_hint(prover, &claims, sources)));
         }
 
-        let is_hint = |position: usize| prover.ledger.lemmas[position].cube == *hint;
-        match &self.failed {
-            Some((position, status)) if is_hint(*position) => Some(status.clone()),
-            _ => (0..self.passed).any(is_hint).then_some(HintStatus::Conditional),
-        }
+        let position = prover.ledger.lemmas.iter().position(|lemma| lemma.cube == *hint)?;
+        let conditional = self.passed.contains(&position).then_some(HintStatus::Conditional);
+        self.failed.get(&position).cloned().or(conditional)
     }
+}
+
+/// Stops assuming the lemmas that were only granted.
+pub(crate) fn withdraw_granted(prover: &mut Prover<'_>) {
+    if let Some(mut induction) = Induction::start(prover, None) {
+        for part in std::mem::take(&mut induction.granted) {
+            induction.drop_part(part);
+        }
+        induction.save_progress();
+    }
+    prover.ledger.granted.clear();
 }
 
 /// Tries to prove each hint about states from those that do not fail.
 pub(crate) fn establish_hints(prover: &mut Prover<'_>) {
     let Some(mut induction) = Induction::start(prover, None) else { return };
     induction.explains = false;
+    induction.guesses_routine = false;
     let hints = induction.context.rules.hints_of(HintKind::States);
     for part in Vec::from_iter(hints.filter_map(|hint| induction.part_for(hint))) {
         induction.establish(part);
@@ -145,138 +215,89 @@ pub(crate) fn establish_hints(prover: &mut Prover<'_>) {
 }
 
 impl Induction<'_, '_> {
-    /// Returns the position of the first hint that a simulated run violates, with that run. The
-    /// searches do the same for the lemmas without keywords.
-    fn first_false_lemma(&mut self) -> Option<(usize, HintStatus)> {
+    /// Grants the lemmas and the stated properties. A property that is not inductive may have
+    /// another proof, so the lemmas can wait for it.
+    fn grant_stated_cubes(&mut self) {
+        for cube in self.prover.ledger.stated_cubes() {
+            self.granted.extend(self.part_for(&cube));
+        }
+    }
+
+    fn find_violation(&mut self, cube: &Cube) -> Option<SimulatedViolation> {
         if !self.context.limits.simulates {
             return None;
         }
-        for (position, lemma) in self.prover.ledger.lemmas.clone().into_iter().enumerate() {
-            if lemma.claim.is_none()
-                && let Some(part) = self.part_for(&lemma.cube)
-                && self.first_unproved(part).is_some()
-                && self.is_sampled(&lemma.cube)
-                && let Some(violation) = find_violation(self.context, &lemma.cube)
-            {
-                self.drop_part(part);
-                return Some((position, HintStatus::False(Box::new(violation))));
-            }
-        }
-        None
+        self.prover.guesser.samples(&mut self.prover.meter).find_violation(cube)
     }
 
-    /// Proves the lemmas and what they need, and returns the position and the status of the first
-    /// that does not follow from the others. `passed` becomes the number of those before it.
-    fn first_open_lemma(&mut self, passed: &mut usize) -> Option<(usize, HintStatus)> {
-        self.resume_lemmas();
-        let ordered = self.prover.ledger.lemmas.iter();
-        let mut lemmas = Vec::from_iter(ordered.map_while(|lemma| self.part_for(&lemma.cube)));
-
+    /// Proves those of some lemmas, and of what they need, that take no guesses.
+    fn prove_most(&mut self, lemmas: &[ProofPart]) {
         // Routine invariants can bring in further assumptions, so each lemma first does without.
-        let mut open = lemmas.clone();
+        let mut open = lemmas.to_vec();
         open.retain(|lemma| !self.proofs.contains_key(lemma));
-        self.prove_in_parallel(&open, &[], |worker, part| worker.prove_quickly(part));
+        self.prove_in_parallel(&open, |worker, part| worker.prove_quickly(part).is_ok());
         self.add_routine_invariants();
 
-        let mut failure = None;
-        // A property that is not inductive may have another proof, so the lemmas can wait for it.
-        let mut awaited = BTreeSet::new();
+        let mut tried = BTreeSet::new();
         loop {
-            let mut wave = self.with_dependencies(lemmas.clone());
-            wave.retain(|part| !self.proofs.contains_key(part) && !awaited.contains(part));
+            let mut wave = self.with_dependencies(lemmas.to_vec());
+            wave.retain(|&part| !self.proofs.contains_key(&part) && tried.insert(part));
             if wave.is_empty() {
-                break;
+                return;
             }
-            if self.prover.meter.total_left() == 0 {
-                *passed = lemmas.iter().take_while(|lemma| self.proofs.contains_key(lemma)).count();
-                let position =
-                    lemmas.iter().position(|&lemma| self.first_unproved(lemma).is_some())?;
-                return Some((position, HintStatus::Unchecked));
-            }
-            let assumed = self.outline.parts.clone();
-            for (part, open) in
-                self.prove_in_parallel(&wave, &lemmas, |worker, part| worker.insist(part))
-            {
-                if let Some(position) = lemmas.iter().position(|&lemma| lemma == part) {
-                    lemmas.truncate(position);
-                    awaited.insert(part);
-                    failure = Some((part, open, assumed.clone()));
-                } else if self.is_guess(part) {
-                    self.drop_part(part);
-                } else {
-                    awaited.insert(part);
+            self.prove_in_parallel(&wave, |worker, part| {
+                worker.compares_counts = worker.reads_count(part);
+                if !worker.looks_nearby() {
+                    return worker.insist(part, false).is_ok();
                 }
-            }
-        }
-
-        let position = lemmas.len();
-        *passed = position;
-        let Some((part, open, assumed)) = failure else {
-            // The transition system cannot express the next lemma.
-            let is_left = position < self.prover.ledger.lemmas.len();
-            return is_left.then_some((position, HintStatus::Unknown(None)));
-        };
-        let OpenObligation { obligation, model } = *open;
-        let is_refuted = model.is_some();
-        self.report(Failure { obligation, model: model.unwrap_or_default(), assumed, guess: None });
-        if is_refuted {
-            self.drop_part(part);
-        }
-        Some((position, HintStatus::after(self.counterexample.take())))
-    }
-
-    /// Assumes all stated cubes, including those that an earlier proof has given up.
-    fn resume_lemmas(&mut self) {
-        for cube in self.prover.ledger.stated_cubes() {
-            if let Some(part) = self.part_for(&cube) {
-                self.suspended.remove(&part);
-                self.dropped.remove(&part);
-                self.outline.parts.insert(part);
-            }
+                match worker.prove_nearby(part, 0) {
+                    Ok(()) => true,
+                    Err(open) if open.is_decided() => false,
+                    Err(open) => worker.insist(part, open.model.is_none()).is_ok(),
+                }
+            });
         }
     }
 
-    /// Tries the parts of a wave, up to the first of the `lemmas` that fails. Keeps the proofs, and
-    /// returns the failures.
+    /// Tries the parts of a wave, and keeps the proofs.
     ///
     /// The part with which the work reaches its total is discarded, as are all later ones. A thread
     /// may not know yet what the earlier parts take, but then only does too much.
     fn prove_in_parallel(
         &mut self,
         wave: &[ProofPart],
-        lemmas: &[ProofPart],
-        prove: fn(&mut Induction<'_, '_>, ProofPart) -> Result<(), Box<OpenObligation>>,
-    ) -> Vec<(ProofPart, Box<OpenObligation>)> {
-        let allowance = self.prover.meter.allowance.for_each_query(self.context.limits.route);
+        prove: fn(&mut Induction<'_, '_>, ProofPart) -> bool,
+    ) {
+        let query = rations::FIRST_TRY.of(self.context.limits.route);
+        let allowance = self.prover.meter.allowance.for_each_query(query);
         let Induction { context, system, outline, tables, .. } = &*self;
-        let attempt = |part, total| {
+        let attempt = |part: ProofPart, total| {
             let mut prover = Prover::new(context);
             prover.meter.allowance = allowance.with_total(total);
             let mut worker =
                 Induction::new(&mut prover, tables.clone(), Progress::new(system.clone()));
             worker.outline = outline.clone();
-            let result = prove(&mut worker, part);
-            worker.into_result(part, result)
+            let is_proved = prove(&mut worker, part);
+            WorkerResult {
+                proof: if is_proved { worker.proofs.remove(&part) } else { None },
+                is_split: part.cube_number().is_some_and(|it| worker.outline.split.contains(&it)),
+                queries: worker.prover.meter.queries,
+                work: worker.prover.meter.work_spent,
+            }
         };
 
         let total = self.prover.meter.total_left();
-        let last_needed = AtomicUsize::new(wave.len());
         let spent = Vec::from_iter(wave.iter().map(|_| AtomicU64::new(0)));
         let mut attempts = Vec::from_iter(wave.iter().map(|_| None));
         context.budget.threads.share(&mut attempts, |index, slot| {
             let earlier = spent[..index].iter().map(|work| work.load(Ordering::Relaxed));
             let left = total.saturating_sub(earlier.sum());
-            if index <= last_needed.load(Ordering::Relaxed) && left > 0 {
+            if left > 0 {
                 let done = slot.insert(with_fresh_context(|| attempt(wave[index], left)));
                 spent[index].store(done.work, Ordering::Relaxed);
-                if done.result.is_err() && lemmas.contains(&wave[index]) {
-                    last_needed.fetch_min(index, Ordering::Relaxed);
-                }
             }
         });
-        attempts.truncate(last_needed.into_inner() + 1);
 
-        let mut failures = Vec::new();
         for (&part, attempt) in wave.iter().zip(attempts.into_iter().flatten()) {
             // The thread has already reported this work as progress.
             self.prover.meter.work_spent += attempt.work.min(self.prover.meter.total_left());
@@ -284,73 +305,12 @@ impl Induction<'_, '_> {
                 break;
             }
             self.prover.meter.queries += attempt.queries;
-            match attempt.result {
-                Ok(proof) => {
-                    if attempt.is_split {
-                        self.outline.split.extend(part.cube_number());
-                    }
-                    self.proofs.insert(part, proof);
-                }
-                Err(open) => failures.push((part, open)),
+            if attempt.is_split {
+                self.outline.split.extend(part.cube_number());
+            }
+            if let Some(proof) = attempt.proof {
+                self.proofs.insert(part, proof);
             }
         }
-        failures
-    }
-
-    fn into_result(
-        mut self,
-        part: ProofPart,
-        result: Result<(), Box<OpenObligation>>,
-    ) -> PartResult {
-        PartResult {
-            result: result.map(|()| self.proofs.remove(&part).unwrap_or_default()),
-            is_split: part.cube_number().is_some_and(|it| self.outline.split.contains(&it)),
-            queries: self.prover.meter.queries,
-            work: self.prover.meter.work_spent,
-        }
-    }
-
-    /// Proves a cube as a whole. If it is stated, it gets further tries: with the laws of counts,
-    /// and case by case.
-    fn insist(&mut self, part: ProofPart) -> Result<(), Box<OpenObligation>> {
-        if self.is_guess(part) {
-            return self.prove_part(part);
-        }
-        let has_cases = part.cube_number().is_some_and(|number| !self.is_static(number));
-        let share = if has_cases { rations::WHOLE_LEMMA } else { rations::ALL };
-        let as_whole =
-            self.prover.meter.allowance.for_each_query(share.of(self.context.limits.route));
-        let mut result = self.within(as_whole, |induction| induction.prove_part(part));
-        let skips_whole = false;
-        plant_bug!(self.context.omitted, "all cases", skips_whole = true);
-
-        if result.is_err() && self.reads_count(part) {
-            self.compares_counts = true;
-            result = self.within(as_whole, |induction| induction.prove_part(part));
-        }
-        let is_step_left = result
-            .as_ref()
-            .is_err_and(|open| open.model.is_none() && open.obligation.is_about_step);
-        if skips_whole || is_step_left {
-            self.outline.split.extend(part.cube_number());
-            result = self.prove_part(part);
-        }
-        result
-    }
-
-    /// Whether the cube of a part reads a view that counts or collects.
-    fn reads_count(&self, part: ProofPart) -> bool {
-        let encoding = &self.system.encoding;
-        let rules = &encoding.program;
-        let mut sources = self.system.local.clone();
-        sources.retain(|&it| rules.has_state(it) || rules[it].arrival.is_some());
-        let read = self.cube_of(part).into_iter().flat_map(cubes::tables).map(|(_, read)| read);
-        let views = encoding.structure.cone_avoiding(read, &sources);
-        views.into_iter().any(|view| {
-            matches!(
-                rules[view].kind,
-                PredicateKind::Aggregate(AggregateKind::Count | AggregateKind::Collection, _)
-            )
-        })
     }
 }

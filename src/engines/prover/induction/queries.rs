@@ -12,7 +12,7 @@ use crate::cubes::Aspect::{self, Ever, Flying, Kept, Latest, Plain, Sent};
 use crate::cubes::{self, Cube, CubeTerms, RelationAspect, is_prophetic};
 use crate::encoding::{EncodedFacts, StepEncoding, equal, simplified};
 use crate::guess::Vocabulary;
-use crate::system::{StateCopies, Version};
+use crate::system::{StateCopies, SymbolicSystem, Version};
 use crate::translate::{
     AggregateKind, ClauseBody, ClauseLiteral, PredicateId, PredicateKind, PredicateSet,
     PredicateStructure, relation_names, remembered_message,
@@ -24,6 +24,20 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// The cost of applying an invariant with a negated atom.
 const IMPLICATION_COST: u8 = 12;
+
+/// The same if it reads none of the state that the goal does. A query that ends at a horizon must
+/// get to it sooner.
+const FAR_IMPLICATION_COST: u8 = 60;
+const FAR_COST_WITHIN_HORIZON: u8 = 20;
+
+/// The cost of asking how a fact of a recursive view was derived. The answer has another such fact,
+/// so the invariant gets its turn first.
+const DERIVATION_COST: u8 = 24;
+
+/// Whether an axiom applies an invariant that reads none of the state that the goal does.
+pub(super) fn is_far_invariant(axiom: &Axiom) -> bool {
+    matches!(axiom.source, AxiomSource::Invariant(_)) && axiom.cost > IMPLICATION_COST
+}
 
 /// A body that has no match, with the name and the source of the axiom that says so.
 struct Constraint {
@@ -48,6 +62,7 @@ impl Induction<'_, '_> {
                     query => obligations.extend(query),
                 }
             }
+            ProofPart::AtRest(number) => obligations.extend(self.violation_at_rest(number)),
             ProofPart::Reordered(number) => {
                 for AfterUpdate { query, state } in &self.after_updates {
                     if self.reordered_state_for(number, query).is_some() {
@@ -84,6 +99,28 @@ impl Induction<'_, '_> {
             query.second = Some(self.system.later.clone());
         }
         self.with_match(query, number, Version::After, None)
+    }
+
+    /// Returns the obligation that no state at rest matches the cube with this number.
+    fn violation_at_rest(&self, number: usize) -> Option<Obligation> {
+        let mut query = Obligation { shown_at_rest: Some(number), ..self.at_rest.clone()? };
+        let cube = &self.outline.cubes[&number];
+        let mut body = self.encode_cube(&mut query.encoding, number, Version::Before, None);
+        self.narrow_to_shortest_derivation(&mut query, &mut body, cube, Version::Before);
+        query.encoding.given.extend(simplified(body)?);
+
+        let text = cubes::show(cube, self.context.program, &self.system.encoding.program);
+        query.title = format!("no state at rest has `{text}`");
+        Some(query)
+    }
+
+    /// Whether a query may assume that no state at rest matches the cube with this number.
+    fn may_assume_at_rest(&self, number: usize, query: &Obligation) -> bool {
+        let position = |number| self.outline.ordered.iter().position(|&other| other == number);
+        let is_earlier = |shown| position(number).is_some_and(|it| Some(it) < position(shown));
+        plant_bug!(self.context.omitted, "only at rest", return true);
+        plant_bug!(self.context.omitted, "earlier at rest", return query.is_at_rest);
+        query.is_at_rest && query.shown_at_rest.is_none_or(is_earlier)
     }
 
     /// Divides a query about a step into cases: that the step receives a fact of the first
@@ -127,7 +164,8 @@ impl Induction<'_, '_> {
             compares_counts: false,
             is_about_step: false,
             earlier: Vec::new(),
-            cuts_recursion: false,
+            is_at_rest: false,
+            shown_at_rest: None,
             conclusion: None,
             aspects: self.aspects,
             shown,
@@ -205,22 +243,10 @@ impl Induction<'_, '_> {
         number: usize,
         query: &'q Obligation,
     ) -> Option<&'q EncodedFacts> {
-        query.reordered.as_ref().filter(|state| self.is_local(&self.outline.cubes[&number], state))
-    }
-
-    /// Whether a cube reads nothing but static facts and what a single node keeps in `state`. Only
-    /// such a cube applies to a reordered state, which has no network and no other nodes.
-    pub(super) fn is_local(&self, cube: &Cube, state: &EncodedFacts) -> bool {
-        let encoding = &self.system.encoding;
-        let mut changing =
-            cube.atoms().filter(|((_, predicate), _)| !encoding.is_static(*predicate)).peekable();
-        let Some(&node) = changing.peek().and_then(|(_, row)| row.first()) else { return false };
-
-        let is_node_bound = cube.present.iter().any(|(_, row)| row.contains(&node));
-        let reads_only_its_state = changing.all(|((aspect, predicate), row)| {
-            *aspect == Kept && state.contains_key(predicate) && row.first() == Some(&node)
-        });
-        is_node_bound && reads_only_its_state
+        query
+            .reordered
+            .as_ref()
+            .filter(|state| is_local(&self.system, &self.outline.cubes[&number], state))
     }
 
     /// Returns the tables of a counterexample that guesses may read and users get to see. Each
@@ -343,12 +369,17 @@ impl Induction<'_, '_> {
             cone.split_off(&PredicateId::new(encoding.program.predicates.len()))
         };
         let of_goal = copies_in(&encoding.given);
+        let looks_nearby = self.looks_nearby();
+        let far_cost = if looks_nearby { FAR_COST_WITHIN_HORIZON } else { FAR_IMPLICATION_COST };
         for Constraint { name, source, body } in &constraints {
             if let Some(axiom) =
                 run.untimed_body(body).implying(name.clone(), SmtTerm::truth(false))
             {
                 axioms.push(Axiom {
-                    cost: cost_of(*source, body, || !copies_in(body).is_disjoint(&of_goal)),
+                    cost: cost_of(*source, body, || {
+                        let is_near_goal = !copies_in(body).is_disjoint(&of_goal);
+                        if is_near_goal { IMPLICATION_COST } else { far_cost }
+                    }),
                     ..axiom.because(*source, "")
                 });
             }
@@ -367,8 +398,8 @@ impl Induction<'_, '_> {
         if !self.is_checking_certificate() {
             drop_laws_of_sets(&mut axioms, obligation);
         }
-        if obligation.cuts_recursion {
-            drop_causes_of_recursions(&mut axioms, &encoding, &structure);
+        if looks_nearby {
+            delay_derivations(&mut axioms, &encoding, &structure);
         }
         tune_instantiation(&mut axioms);
         axioms
@@ -386,6 +417,10 @@ impl Induction<'_, '_> {
                     continue;
                 }
                 ProofPart::Reached(number) => ("invariant", number, None),
+                ProofPart::AtRest(number) if self.may_assume_at_rest(number, query) => {
+                    ("at-rest", number, None)
+                }
+                ProofPart::AtRest(_) => continue,
                 ProofPart::Reordered(number) => {
                     let Some(state) = self.reordered_state_for(number, query) else { continue };
                     ("reordered", number, Some(state))
@@ -399,11 +434,11 @@ impl Induction<'_, '_> {
             }
 
             if let Some(second) = &query.second
-                && part.is_reached()
+                && reordered.is_none()
                 && cubes::tables(&self.outline.cubes[&number])
                     .all(|table| second.contains_key(&table))
             {
-                let name = format!("second-invariant.{number}");
+                let name = format!("second-{prefix}.{number}");
                 let body = self.terms_of(number).encode(encoding, &name, &|table| second[&table]);
                 let source = AxiomSource::Invariant(index);
                 constraints.extend(simplified(body).map(|body| Constraint { name, source, body }));
@@ -456,6 +491,21 @@ impl Induction<'_, '_> {
     }
 }
 
+/// Whether a cube reads nothing but static facts and what a single node keeps in `state`. Only
+/// such a cube applies to a reordered state, which has no network and no other nodes.
+pub(super) fn is_local(system: &SymbolicSystem, cube: &Cube, state: &EncodedFacts) -> bool {
+    let encoding = &system.encoding;
+    let mut changing =
+        cube.atoms().filter(|((_, predicate), _)| !encoding.is_static(*predicate)).peekable();
+    let Some(&node) = changing.peek().and_then(|(_, row)| row.first()) else { return false };
+
+    let is_node_bound = cube.present.iter().any(|(_, row)| row.contains(&node));
+    let reads_only_its_state = changing.all(|((aspect, predicate), row)| {
+        *aspect == Kept && state.contains_key(predicate) && row.first() == Some(&node)
+    });
+    is_node_bound && reads_only_its_state
+}
+
 /// Leaves out that bodies imply their heads, except for the predicates in `needed`. If nothing
 /// reads a predicate negatively, then further facts of it cannot lead to a contradiction.
 fn drop_unread_rules(axioms: &mut Vec<Axiom>, encoding: &StepEncoding, needed: &PredicateSet) {
@@ -468,18 +518,20 @@ fn drop_unread_rules(axioms: &mut Vec<Axiom>, encoding: &StepEncoding, needed: &
     });
 }
 
-/// Leaves out that each fact of a recursive predicate has a derivation.
-fn drop_causes_of_recursions(
-    axioms: &mut Vec<Axiom>,
+/// Lets the axioms wait which say that each fact of a recursive predicate has a derivation.
+fn delay_derivations(
+    axioms: &mut [Axiom],
     encoding: &StepEncoding,
     structure: &PredicateStructure,
 ) {
     let recursive =
         encoding.rules.declarations().filter(|&(predicate, _)| structure.is_recursive[predicate]);
     let names = BTreeSet::from_iter(recursive.map(|(_, declaration)| declaration.name.as_str()));
-    axioms.retain(|axiom| {
-        axiom.name.strip_prefix("facts-have-causes.").is_none_or(|name| !names.contains(name))
-    });
+    for axiom in axioms {
+        if axiom.name.strip_prefix("facts-have-causes.").is_some_and(|name| names.contains(name)) {
+            axiom.cost = DERIVATION_COST;
+        }
+    }
 }
 
 /// Leaves out the laws about the sizes of sets that would probably just add members forever.
@@ -545,12 +597,10 @@ fn applies(formula: &SmtTerm, prefix: &str) -> bool {
 
 /// Returns the cost of applying a constraint. An invariant with a negated atom makes the solver add
 /// facts, to which further invariants apply, so it waits until the others have had their turn.
-/// It waits longest if it reads none of the state that the goal does.
-fn cost_of(source: AxiomSource, body: &[ClauseLiteral], is_near_goal: impl Fn() -> bool) -> u8 {
+fn cost_of(source: AxiomSource, body: &[ClauseLiteral], of_implication: impl Fn() -> u8) -> u8 {
     let adds_facts = body.iter().any(|literal| matches!(literal, ClauseLiteral::Negative(_)));
     match source {
-        AxiomSource::Invariant(_) if adds_facts && !is_near_goal() => 5 * IMPLICATION_COST,
-        AxiomSource::Invariant(_) if adds_facts => IMPLICATION_COST,
+        AxiomSource::Invariant(_) if adds_facts => of_implication(),
         _ => 0,
     }
 }

@@ -103,7 +103,7 @@ fn read_sections(
 ) -> Vec<Section> {
     let encoding = &obligation.encoding;
     let relevant = model.facts.iter().filter(|fact| is_relevant(fact, &encoding.program));
-    let model = PartialModel { facts: relevant.cloned().collect() };
+    let model = PartialModel { facts: relevant.cloned().collect(), ..*model };
 
     // Tables are ordered by their aspect, and the aspects from `Kept` on describe a state.
     let tables = induction.visible_tables(obligation.aspects, obligation.reordered.as_ref());

@@ -120,7 +120,7 @@ impl InstanceGenerator {
     }
 
     /// Removes an input, adds a similar one, or adds a random one.
-    fn mutate(
+    pub(super) fn mutate(
         &self,
         inputs: &mut BTreeSet<InputFact>,
         nodes: &BTreeSet<Value>,
@@ -235,7 +235,7 @@ impl InstanceGenerator {
     }
 
     /// Returns the program's own instance, or one from scratch if that is large or excluded.
-    pub(super) fn original_or_random(&self, seed: u64) -> Option<GeneratedInstance> {
+    pub(crate) fn original_or_random(&self, seed: u64) -> Option<GeneratedInstance> {
         self.instance(ORIGINAL_SEED)
             .filter(GeneratedInstance::is_small)
             .or_else(|| self.instance(SCRATCH_PERIOD * seed))
@@ -272,7 +272,7 @@ impl InstanceGenerator {
 
 /// Makes the new node `twin` resemble `original`: it gets the same inputs, and each fact that
 /// mentions the original gets a variant that mentions the twin.
-fn add_twin_inputs(inputs: &mut BTreeSet<InputFact>, original: Value, twin: Value) {
+pub(super) fn add_twin_inputs(inputs: &mut BTreeSet<InputFact>, original: Value, twin: Value) {
     let rename = |value: Value| if value == original { twin } else { value };
     for InputFact { node, when, fact } in inputs.clone() {
         let node = rename(node);

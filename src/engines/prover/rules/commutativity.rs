@@ -173,7 +173,7 @@ impl ByCommuting {
             induction.switch_to_plan(index);
             let reason = induction.within(allowance, |it| follow_plan(it, claim, &mut progress));
             if reason.is_some() {
-                return Some(induction.into_evidence(self.name(), Vec::new(), reason));
+                return induction.into_evidence(self.name(), Vec::new(), reason);
             }
 
             // Of the most promising plans, the one that came furthest says best what is missing.
@@ -200,7 +200,7 @@ impl ByCommuting {
         induction.explains = false;
         induction.switch_to_plan(index);
         let reason = follow_plan(&mut induction, claim, &mut PlanProgress::default())?;
-        Some(induction.into_evidence(self.name(), Vec::new(), Some(reason)))
+        induction.into_evidence(self.name(), Vec::new(), Some(reason))
     }
 }
 

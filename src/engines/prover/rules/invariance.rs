@@ -77,7 +77,9 @@ impl Rule for ByInduction {
             "searched for an inductive invariant"
         );
         if is_proved {
-            return Some(induction.into_evidence(self.name(), vec![goal], None));
+            let evidence = induction.into_evidence(self.name(), vec![goal], None);
+            prover.ledger[claim].is_conditional |= evidence.is_none();
+            return evidence;
         }
         let found = induction.give_up().filter(|it| !self.is_for_explanation || it.has_state())?;
         prover.ledger[claim].counterexample = Some(found);

@@ -58,7 +58,7 @@ use crate::context::Context;
 use crate::counterexample::{CandidateCounterexample, Remark, Remedy};
 use crate::cubes::{self, Aspect};
 use crate::induction::lemmas::HintStatus;
-use crate::induction::{Induction, Obligation, outlined_queries};
+use crate::induction::{Induction, outlined_queries};
 use crate::meter::{Allowance, Meter, Metered};
 use crate::rations::{self, Share};
 use crate::rule::{Prover, Query, Rule};
@@ -161,14 +161,22 @@ impl Rule for ByQuiescence {
         if is_proved {
             let evidence = induction.into_evidence(self.name(), Vec::new(), reason);
             for &claim in claims {
-                prover.ledger[claim].evidence = Some(evidence.clone());
+                prover.ledger[claim].is_conditional |= evidence.is_none();
+                prover.ledger[claim].evidence = evidence.clone();
             }
             // What these lemmas assume is among the assumptions of the claims.
-            for status in self.final_lemmas.values_mut() {
-                *status = HintStatus::Proved(BTreeSet::new());
+            if evidence.is_some() {
+                for status in self.final_lemmas.values_mut() {
+                    *status = HintStatus::Proved(BTreeSet::new());
+                }
             }
-        } else if let Some(counterexample) = induction.give_up() {
-            prover.ledger[blamed].counterexample = Some(counterexample);
+        } else {
+            if self.order == Order::GoalFirst && induction.prover.meter.may_guess() {
+                induction.confirm_guesses();
+            }
+            if let Some(counterexample) = induction.give_up() {
+                prover.ledger[blamed].counterexample = Some(counterexample);
+            }
         }
         tracing::debug!(%claim, is_proved, work = prover.meter.work_spent, "tried quiescence");
     }
@@ -179,6 +187,9 @@ impl ByQuiescence {
     pub(crate) fn take_route(&mut self, prover: &mut Prover<'_>, claims: &[ClaimId]) {
         self.order = Order::GoalFirst;
         prover.apply(self, claims);
+        if prover.meter.may_guess() {
+            self.allowed.extend(claims.iter().map(|&claim| (claim, u64::MAX)));
+        }
     }
 
     /// Tries a claim with a share of the rule's limit, unless it has had as much before.
@@ -243,7 +254,6 @@ impl ByQuiescence {
             order,
             cone,
             late,
-            at_rest: None,
             omitted,
         };
         proof.require_known_rules()?;
@@ -284,8 +294,6 @@ struct Quiescence<'a, 'i, 'p> {
     /// The predicates of nodes on which the claim depends, also through the guards of `must` rules.
     cone: PredicateSet,
     late: LateSteps,
-    /// The cache of `query_with_final_lemmas`.
-    at_rest: Option<Obligation>,
     /// The name of the side condition that a test leaves out.
     omitted: Option<&'static str>,
 }
@@ -340,8 +348,9 @@ impl Quiescence<'_, '_, '_> {
             return action(self);
         }
         let route = self.induction.context.limits.route;
-        let allowance =
-            Allowance { query: share.of(route), ..self.meter().allow(route.saturating_mul(2)) };
+        let meter = self.meter();
+        let work = meter.allowance.work.max(route.saturating_mul(2));
+        let allowance = Allowance { query: share.of(route), ..meter.allow(work) };
         self.within(allowance, action)
     }
 
@@ -363,8 +372,12 @@ impl Quiescence<'_, '_, '_> {
     /// Lets the following obligations spend a fraction of the work on guesses, if these are
     /// allowed.
     fn allow_guesses(&mut self, share: Share) {
-        let meter = self.meter();
-        self.induction.work_for_guesses = meter.for_guesses(share, meter.allowance.work);
+        let meter = &self.induction.prover.meter;
+        let mut work = meter.allowance.work;
+        if self.order == Order::GoalFirst {
+            work = work.min(meter.total_left().saturating_sub(rations::DRAFT_RESERVE.of(work)));
+        }
+        self.induction.work_for_guesses = meter.for_guesses(share, work);
     }
 
     /// Returns the predicates of the cone that nodes store.

@@ -26,9 +26,13 @@ impl Schedule<'_> {
             return Agreement::Proved(claims);
         }
 
+        // Comparing two runs needs the lemmas that the route has just failed to guess, and more.
+        let has_guessed = self.prover.meter.may_guess() && self.agreement_on_route().is_some();
         let prover = &mut self.prover;
         let at_rest = prover.ledger.find_or_add(prover.ledger.same_at_rest());
-        self.quiescence.take_turn(prover, at_rest, rations::ALL);
+        if !has_guessed {
+            self.quiescence.take_turn(prover, at_rest, rations::ALL);
+        }
         if prover.ledger.is_proved(at_rest) {
             return Agreement::Proved(vec![at_rest]);
         }

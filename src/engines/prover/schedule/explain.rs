@@ -71,7 +71,7 @@ impl Schedule<'_> {
         let ledger = &self.prover.ledger;
         let counterexample = ledger[goal].counterexample.as_ref();
         let has_state = counterexample.is_some_and(CandidateCounterexample::has_state);
-        let waits_for_lemma = self.lemmas.failed.is_some()
+        let waits_for_lemma = !self.lemmas.failed.is_empty()
             && (ledger.is_lemma(goal) || !self.context.program.outcomes.is_empty());
         if ledger.is_proved(goal) || self.route_failures.contains_key(&goal) || waits_for_lemma {
             false

@@ -2,21 +2,27 @@
 //!
 //! It applies if the program states an outcome, or has lemmas about states. It checks
 //!
-//! 1. the lemmas, in the order of the source,
+//! 1. the lemmas,
 //! 2. each goal about fair runs in a state at rest, and
 //! 3. that the state settles, with the written ranks first.
 //!
-//! It guesses nothing, and stops at the first failure. The other rules may still prove a goal, but
-//! if they do not, that failure is what the user sees.
+//! An attempt with guesses drafts the lemmas that are missing, and any other only the routine ones.
+//! If lemmas fail, the goals are tried as if they did not, so that one answer has all failures. The
+//! other rules may still prove a goal, but if they do not, these failures are what the user sees.
 
 use super::{Agreement, Schedule};
 use crate::claims::ClaimId;
+use crate::induction::lemmas::withdraw_granted;
 use crate::meter::{Allowance, Metered as _};
-use crate::rations::{self, ProofLimits};
+use crate::rations::{self, ProofLimits, SIDE_TASK};
 use crate::rule::Prover;
+use crate::rules::invariance::ByInduction;
 use dedalus::program::{Premises, Program};
 use itertools::Itertools as _;
 use semantics::mechanism::Mechanism;
+
+/// Without a total, guesses end after the work of this many queries.
+const MAX_ROUTES_FOR_GUESSES: u64 = 8;
 
 /// Returns whether the route may have work in a program, because it has lemmas or a stated outcome.
 pub fn takes_route(program: &Program) -> bool {
@@ -26,17 +32,35 @@ pub fn takes_route(program: &Program) -> bool {
 
 impl Schedule<'_> {
     /// Takes the first stage, unless there are no lemmas to check.
-    pub(super) fn start_route(&mut self) {
-        if !self.prover.ledger.lemmas.is_empty() && self.context.uses(Mechanism::Induction) {
-            on_route(&mut self.prover, |prover| self.lemmas.run(prover));
+    pub(super) fn start_route(&mut self, goals: &[ClaimId]) {
+        if self.prover.ledger.lemmas.is_empty() || !self.context.uses(Mechanism::Induction) {
+            return;
+        }
+        on_route(&mut self.prover, |prover| self.lemmas.run(prover));
+        if self.lemmas.failed.is_empty() {
+            return;
+        }
+        if self.context.limits.is_last {
+            self.try_invariants(goals);
+            self.finish_route(goals);
+        }
+        withdraw_granted(&mut self.prover);
+    }
+
+    /// Finds the `never` properties that are not inductive even with the granted lemmas.
+    fn try_invariants(&mut self, goals: &[ClaimId]) {
+        let prover = &mut self.prover;
+        for goal in prover.ledger.unproved_among(goals) {
+            if !prover.ledger.is_about_fair_runs(goal) && !prover.ledger.is_lemma(goal) {
+                let rule = &mut ByInduction { work_for_guesses: 0, is_for_explanation: true };
+                on_route(prover, |prover| prover.apply(rule, &[goal]));
+                self.route_failures.insert(goal, prover.ledger[goal].counterexample.take());
+            }
         }
     }
 
     /// Takes the other two stages for the open goals about fair runs.
-    pub(super) fn finish_route(&mut self, goals: &[ClaimId], wants_confluence: bool) {
-        while self.lemmas.is_repaired(&mut self.prover) {
-            self.start_route();
-        }
+    pub(super) fn finish_route(&mut self, goals: &[ClaimId]) {
         let Prover { context, ledger, .. } = &mut self.prover;
         if !context.has_route() || context.limits.route == 0 {
             return;
@@ -44,7 +68,7 @@ impl Schedule<'_> {
 
         let mut goals = goals.to_vec();
         goals.retain(|&goal| ledger.is_about_fair_runs(goal) && !ledger.is_lemma(goal));
-        if wants_confluence {
+        if context.task.outcome {
             let outcomes = ledger.outcome_claims();
             goals.extend(
                 outcomes.unwrap_or_else(|| vec![ledger.find_or_add(ledger.same_at_rest())]),
@@ -68,11 +92,21 @@ impl Schedule<'_> {
         for &goal in goals {
             prover.ledger[goal].counterexample = None;
         }
-        if self.lemmas.failed.is_none() {
-            on_route(prover, |prover| self.quiescence.take_route(prover, goals));
+        // A goal that has followed from failed lemmas may not need them, and gets a short try.
+        let is_retry = !self.lemmas.failed.is_empty() && prover.ledger.granted.is_empty();
+        if !is_retry || goals.iter().any(|&goal| prover.ledger[goal].is_conditional) {
+            on_route(prover, |prover| {
+                let mut allowance = prover.meter.allowance;
+                if is_retry {
+                    let total = allowance.total.min(prover.meter.charged_work() + 2 * SIDE_TASK);
+                    allowance = Allowance { must_explain: false, ..allowance.with_total(total) };
+                }
+                prover.within(allowance, |prover| self.quiescence.take_route(prover, goals));
+            });
         }
         for goal in prover.ledger.unproved_among(goals) {
-            self.route_failures.insert(goal, prover.ledger[goal].counterexample.take());
+            let failure = prover.ledger[goal].counterexample.take();
+            self.route_failures.entry(goal).or_insert(if is_retry { None } else { failure });
         }
     }
 
@@ -95,7 +129,7 @@ impl Schedule<'_> {
     /// hardly ever prove one without guesses, and the user is waiting for the failure.
     pub(super) fn shorten_after_failure(&mut self) {
         let Prover { context, meter, .. } = &mut self.prover;
-        let has_failed = self.lemmas.failed.is_some() || !self.route_failures.is_empty();
+        let has_failed = !self.lemmas.failed.is_empty() || !self.route_failures.is_empty();
         if has_failed && !context.program.outcomes.is_empty() && !meter.may_guess() {
             let turn = rations::AFTER_ROUTE.of(context.limits.route);
             meter.allowance.total = meter.allowance.total.min(meter.charged_work() + turn);
@@ -103,7 +137,7 @@ impl Schedule<'_> {
     }
 }
 
-/// Runs a stage without guesses, and with work of its own.
+/// Runs a stage with work of its own.
 fn on_route<'p>(prover: &mut Prover<'p>, stage: impl FnOnce(&mut Prover<'p>)) {
     let ProofLimits { route, route_total, .. } = prover.context.limits;
     if route == 0 {
@@ -113,8 +147,10 @@ fn on_route<'p>(prover: &mut Prover<'p>, stage: impl FnOnce(&mut Prover<'p>)) {
     let work_before = meter.work_spent;
     let query = rations::ROUTINE_QUERY.of(route);
     let left = route_total.saturating_sub(meter.route_work);
-    let allowance = Allowance { query, guesses: false, ..meter.allow(route) }
-        .with_total(meter.charged_work().saturating_add(left));
+    let total = meter.charged_work().saturating_add(left);
+    let work = if meter.may_guess() { left.min(MAX_ROUTES_FOR_GUESSES * route) } else { route };
+    let total_with_explanations = total.saturating_add(ProofLimits::EXPLANATION);
+    let allowance = Allowance { query, total, total_with_explanations, ..meter.allow(work) };
 
     prover.within(allowance, stage);
     prover.meter.route_work += prover.meter.work_spent - work_before;

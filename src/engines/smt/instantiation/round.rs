@@ -16,6 +16,7 @@
 
 mod evaluation;
 mod matching;
+mod witnesses;
 
 use super::arena::{FunctionId, InternedHead, TermRef};
 use super::compile::{CompiledAxiom, TriggerKind};
@@ -29,10 +30,6 @@ use std::collections::{BTreeMap, VecDeque};
 use std::rc::Rc;
 use std::sync::Arc;
 
-/// A long chain of invariants would take hundreds of short rounds. So in a query about a few steps,
-/// round n goes on until it has selected n instances, up to this number.
-const MIN_BATCH: usize = 32;
-
 /// The extra cost of asking for the causes of a fact that blocks a rule through `notin`.
 const BLOCKER_COST: u8 = 3;
 
@@ -41,6 +38,8 @@ const BLOCKER_COST: u8 = 3;
 pub struct PartialModel {
     /// The facts, in the order in which they were noted.
     pub facts: Vec<ModelFact>,
+    /// Whether it needs an instance beyond the [horizon](Stride::horizon), and so may be spurious.
+    pub is_truncated: bool,
 }
 
 /// The value of a function for some arguments. False is 0, true is 1, and each value of an
@@ -53,6 +52,8 @@ pub struct ModelFact {
     pub arguments: Arc<[i64]>,
     /// Its value.
     pub value: i64,
+    /// The [cost](super) at which it was noted, which is its distance from the goal.
+    pub cost: u32,
     /// The index of the fact that the round was explaining when it asked for the causes of this
     /// one.
     pub effect: Option<usize>,
@@ -133,6 +134,10 @@ pub(super) struct InstantiationRound<'r> {
     facts_by_arguments: FxHashMap<FunctionId, FxHashMap<Arc<[i64]>, FactIndex>>,
     /// The facts that have been matched against triggers, and with which later ones are joined.
     joinable: FxHashMap<(FunctionId, TriggerKind), Vec<FactIndex>>,
+    /// The noted facts that are true, by their predicates.
+    true_facts: FxHashMap<FunctionId, Vec<FactIndex>>,
+    /// The values that [`witnesses`] is trying for some Skolem terms.
+    witnesses: Vec<(TermRef, i64)>,
     model_values: FxHashMap<TermRef, CachedValue>,
     /// The number of terms that were evaluated on the noted facts.
     evaluations: u64,
@@ -145,6 +150,8 @@ pub(super) struct InstantiationRound<'r> {
     first_cost: Option<u32>,
     /// The fact whose causes the latest instance describes.
     explaining: Option<FactIndex>,
+    /// Whether an instance was needed beyond the horizon.
+    is_truncated: bool,
 }
 
 impl<'r> InstantiationRound<'r> {
@@ -166,19 +173,25 @@ impl<'r> InstantiationRound<'r> {
             origins: Vec::new(),
             facts_by_arguments: FxHashMap::default(),
             joinable: FxHashMap::default(),
+            true_facts: FxHashMap::default(),
+            witnesses: Vec::new(),
             model_values: FxHashMap::default(),
             evaluations: 0,
             queue: BTreeMap::new(),
             cost: 0,
             first_cost: None,
             explaining: None,
+            is_truncated: false,
         }
     }
 
     /// Tries the instances `roots` and all that they lead to, as far as the limits allow.
     pub(super) fn run(&mut self, roots: &[InstanceIndex]) {
-        let min_batch =
-            if self.limits.wants_exact_model() { MIN_BATCH.min(self.number as usize) } else { 0 };
+        let min_batch = if self.limits.wants_exact_model() {
+            self.stride.batch.min(self.number as usize)
+        } else {
+            0
+        };
         let enough = self.table.selected.len() + min_batch;
         for &instance in roots {
             let root = TriggeredInstance { instance, matched: Rc::new([]) };
@@ -186,6 +199,7 @@ impl<'r> InstantiationRound<'r> {
         }
 
         while self.has_work_left()
+            && !self.is_truncated
             && let Some(mut cheapest) = self.queue.first_entry()
         {
             self.cost = *cheapest.key();
@@ -213,7 +227,7 @@ impl<'r> InstantiationRound<'r> {
     }
 
     pub(super) fn into_model(self) -> PartialModel {
-        PartialModel { facts: self.facts }
+        PartialModel { facts: self.facts, is_truncated: self.is_truncated }
     }
 
     fn has_work_left(&self) -> bool {
@@ -239,7 +253,12 @@ impl InstantiationRound<'_> {
 
         if is_selected {
             // The model need not satisfy an instance that was selected only in this round.
-            if self.solver.is_asserted(formula) {
+            if !self.solver.is_asserted(formula) {
+                return;
+            }
+            if self.stride.reuses_witnesses {
+                self.note_unless_witnessed(formula);
+            } else {
                 self.note(formula);
             }
             return;
@@ -254,6 +273,9 @@ impl InstantiationRound<'_> {
             self.follow_asks(formula);
             return;
         }
+        if value.is_none() && self.stride.reuses_witnesses && self.follow_witnesses(&[formula]) {
+            return;
+        }
         if value.is_none() && is_lazy {
             let is_handled = self.apply_lazily(triggered);
             if is_handled {
@@ -261,6 +283,10 @@ impl InstantiationRound<'_> {
             }
         }
 
+        if self.cost > self.stride.horizon {
+            self.is_truncated = true;
+            return;
+        }
         self.select(instance);
         self.select_supports(&triggered.matched);
         self.table.look_ahead(formula, self.stride.lookahead);
@@ -345,14 +371,19 @@ impl InstantiationRound<'_> {
 
     /// Notes one of the operands that have this value in the model, preferably one that needs no
     /// new facts.
-    fn note_one_of(&mut self, mut operands: Vec<TermRef>, value: i64) {
+    fn note_one_of(&mut self, operands: Vec<TermRef>, value: i64) {
+        if let Some(chosen) = self.choose_operand(operands, value) {
+            self.note(chosen);
+        }
+    }
+
+    fn choose_operand(&mut self, mut operands: Vec<TermRef>, value: i64) -> Option<TermRef> {
         operands.retain(|&operand| self.model_value(operand) == value);
-        let chosen = match operands[..] {
-            [] => return,
-            [only] => only,
-            [first, ..] => self.first_with_noted_value(&operands, value).unwrap_or(first),
-        };
-        self.note(chosen);
+        match operands[..] {
+            [] => None,
+            [only] => Some(only),
+            [first, ..] => Some(self.first_with_noted_value(&operands, value).unwrap_or(first)),
+        }
     }
 
     fn first_with_noted_value(&mut self, terms: &[TermRef], value: i64) -> Option<TermRef> {
@@ -391,6 +422,7 @@ impl InstantiationRound<'_> {
             function: self.table.arena.function(function).clone(),
             arguments,
             value,
+            cost: self.cost,
             effect: None,
             is_asked: false,
             is_explained: false,
@@ -400,6 +432,9 @@ impl InstantiationRound<'_> {
         self.table.work += 2;
 
         let is_false_atom = value == FALSE && self.table.arena.is_predicate(function);
+        if value == TRUE && self.table.arena.is_predicate(function) {
+            self.true_facts.entry(function).or_default().push(fact);
+        }
         let kind = if is_false_atom { TriggerKind::Absent } else { TriggerKind::Present };
         self.schedule(0, Action::MatchFact(fact, kind));
     }

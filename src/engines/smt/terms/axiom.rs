@@ -2,7 +2,7 @@
 //! [quantifier instantiation](crate::instantiation) which instances are worth trying. Hints
 //! never affect what an axiom means.
 
-use super::{SmtOperator, SmtTerm, TermHead};
+use super::{FunctionSymbol, SmtOperator, SmtTerm, TermHead};
 
 /// A term with variables, like a `:pattern` in SMT-LIB. Matching it binds the variables of an
 /// axiom.
@@ -135,6 +135,13 @@ impl Axiom {
 enum Polarity {
     Positive,
     Negative,
+}
+
+impl FunctionSymbol {
+    /// Whether it stands for an existential variable of an axiom.
+    pub(crate) fn is_skolem(&self) -> bool {
+        self.name.contains('?')
+    }
 }
 
 struct Skolemizer<'a> {

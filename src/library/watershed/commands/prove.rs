@@ -58,7 +58,7 @@ impl Command for Prove {
             let proof =
                 ProveCase { files, valuation, sources, program, analysis, found, suggests_saving };
             session.set_open_goals(program, proof.open_goals());
-            session.progress(Progress::Obstacle(view::first_obstacle(&proof)));
+            session.progress(Progress::Obstacle(view::failures::first_obstacle(&proof)));
             match found.cut {
                 Some(bound) => session.set_partial_fallback(&proof, bound),
                 // Exit code 0 promises that the proof was saved, so `write_files` keeps this answer
@@ -106,7 +106,7 @@ fn write_files(options: &Prove, proof: &ProveCase<'_>, session: &Session) {
     }
     // A failed attempt must not replace the lemmas of an earlier proof.
     if let Some(path) = &options.lemmas
-        && proof.is_proved()
+        && (proof.is_proved() || (!proof.drafted_lemmas().is_empty() && !path.exists()))
     {
         are_written &= session.write_file(path, &proof.inferred_lemmas());
     }

@@ -59,6 +59,10 @@ pub struct ProofObject {
     pub theorem: Option<TheoremObject>,
     /// What the axioms about runs have shown, for each goal for which they were tried.
     pub goals: Vec<GoalObject>,
+    /// The lemmas that were guessed and proved on the way to a goal that stays open. If there are
+    /// none, the field is absent.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub drafted: Vec<String>,
     /// Whether the prover gave up at its limit on work, so that a greater `--effort` may help.
     pub effort_exhausted: bool,
     /// Whether the program's own instance is confluent. `null` if it was not explored completely.
@@ -139,6 +143,14 @@ pub struct GoalObject {
     /// Otherwise, the field is absent.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub holds_at_rest: bool,
+    /// `true` if the solver has given up on `obligation`, so that `story` is no counterexample to
+    /// it. Otherwise, the field is absent.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub undecided: bool,
+    /// `true` if it follows from the lemmas, of which some have failed. Otherwise, the field is
+    /// absent.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub conditional: bool,
     /// A restriction that proofs ignore, in words, if the goal is known to fail without it.
     pub needs: Option<&'static str>,
 }
@@ -164,11 +176,14 @@ impl GoalObject {
                 covers: covered_faults(goal_proof.coverage),
                 ..unproved
             },
-            ProofStatus::Open(None) => unproved,
+            ProofStatus::Open(None) => {
+                GoalObject { conditional: proof.is_conditional(goal), ..unproved }
+            }
             ProofStatus::Open(Some(story)) => GoalObject {
                 obligation: story.obligation.clone(),
                 candidate: story.suggested_lemma.clone(),
                 story: story.indented_lines().collect(),
+                undecided: story.is_undecided(),
                 holds_at_rest: story.remarks.contains(&Remark::HoldsAtRest),
                 ..unproved
             },
@@ -204,10 +219,10 @@ impl ProofObject {
             program: proof.files.to_vec(),
             class: analysis.classification.class.into(),
             verdict: proof.verdict(),
-            scope: if found.false_lemma.is_some() {
-                Scope::ThisInstance
-            } else {
+            scope: if found.false_lemmas.is_empty() {
                 case.answer.scope
+            } else {
+                Scope::ThisInstance
             },
             basis: proof.basis().to_string(),
             nodes: case.program.node_names(),
@@ -233,6 +248,7 @@ impl ProofObject {
                 .iter()
                 .filter_map(|goal| GoalObject::new(proof, goal))
                 .collect(),
+            drafted: proof.drafted_lemmas().to_vec(),
             effort_exhausted: found.exhausted_effort.is_some(),
             instance_confluent: proof.instance_confluence(),
             instance: case.instance.map(str::to_string),
@@ -300,14 +316,14 @@ pub enum HintStatusName {
     Conditional,
     /// The prover could not decide it.
     Unknown,
-    /// The prover has not tried it, for example because an earlier lemma has failed.
+    /// The prover has not tried it, for example because its work has run out.
     Unchecked,
 }
 
 impl HintObject {
     fn new(location: String, status: Option<&HintStatus>) -> Self {
         let story = status.and_then(HintStatus::counterexample);
-        let run = if let Some(HintStatus::False(run)) = status { Some(run) } else { None };
+        let run = status.and_then(HintStatus::violation);
         HintObject {
             location,
             status: match status {
@@ -318,7 +334,11 @@ impl HintObject {
                 Some(HintStatus::Unknown(_)) => HintStatusName::Unknown,
                 Some(HintStatus::Unchecked) | None => HintStatusName::Unchecked,
             },
-            counterexample: story.iter().flat_map(|story| story.indented_lines()).collect(),
+            counterexample: story
+                .iter()
+                .filter(|story| !story.is_undecided())
+                .flat_map(|story| story.indented_lines())
+                .collect(),
             obligation: story.and_then(|story| story.obligation),
             schedule: run.map(|run| run.schedule().show(&run.program)),
             instance: run.and_then(|run| run.instance.clone()),

@@ -178,12 +178,30 @@ impl<'a> ProveCase<'a> {
         &restrictions - &self.found.own_answer.restrictions
     }
 
-    /// Returns the lemmas that the proofs have inferred, as a file to be read together with the
+    /// Returns whether a goal follows from the lemmas, although some of them have failed.
+    pub(crate) fn is_conditional(&self, goal: Goal) -> bool {
+        let attempt = self.found.own_answer.known.findings.last();
+        attempt.zip(goal.property()).is_some_and(|(it, index)| it.conditional.contains(&index))
+    }
+
+    /// Returns the lemmas that were guessed and proved on the way to a goal that stays open.
+    pub fn drafted_lemmas(&self) -> &'a [String] {
+        match self.found.own_answer.known.findings.last() {
+            Some(attempt) if self.verdict() == Verdict::Inconclusive => &attempt.drafted,
+            _ => &[],
+        }
+    }
+
+    /// Returns the lemmas that the prover has inferred, as a file to be read together with the
     /// program.
     pub fn inferred_lemmas(&self) -> String {
         let inferred =
             self.proofs().flat_map(|(_, proof)| proof.lemmas.iter().chain(&proof.invariants));
-        let declarations = inferred.unique().map(|lemma| format!("lemma {lemma};\n")).join("");
+        let declarations = inferred
+            .chain(self.drafted_lemmas())
+            .unique()
+            .map(|lemma| format!("lemma {lemma};\n"))
+            .join("");
         format!(
             "// Inferred by `watershed prove`. Each is proved again before its use.\n{declarations}"
         )

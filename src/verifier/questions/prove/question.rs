@@ -4,12 +4,15 @@
 //! Then lemmas are guessed, and further instances are searched.
 
 use dedalus::diagnostic::{Diagnostic, codes};
+use itertools::Itertools as _;
 use prover::{CandidateCounterexample, HintStatus};
 use search::explore::SearchProgress;
 use semantics::assumptions::is_excluded;
 use semantics::budget::{Bound, Budget};
+use std::collections::BTreeMap;
+use verify::jobs::refute_on_instance;
 use verify::knowledge::{HoldsBy, KnownStatus};
-use verify::other_instances::OtherInstances;
+use verify::other_instances::{OtherInstances, RandomCounterexample};
 use verify::problem::Goals;
 use verify::read::ReadResult;
 use verify::read::open::OpenProgram;
@@ -24,6 +27,9 @@ const MAX_TRANSITIONS_PER_CASE: usize = 1 << 17;
 /// The maximum number of cases of unknown constants in which a counterexample is sought.
 const MAX_CASES: usize = 200;
 
+/// The maximum number of instances that violate lemmas and are tried against the goals.
+const MAX_INSTANCES_OF_LEMMAS: usize = 2;
+
 /// The result of `prove`.
 #[derive(Debug)]
 pub struct ProveResult {
@@ -33,9 +39,9 @@ pub struct ProveResult {
     pub cause: Option<CandidateCounterexample>,
     /// What was found in other instances.
     pub other_instances: OtherInstances,
-    /// The index of a lemma that only proofs read, with the status [`HintStatus::False`], if a run
-    /// violates it and no goal is refuted.
-    pub false_lemma: Option<(usize, HintStatus)>,
+    /// The lemmas that only proofs read and that a run violates, by their indices, each with the
+    /// status [`HintStatus::False`]. It is empty if a goal is refuted.
+    pub false_lemmas: BTreeMap<usize, HintStatus>,
     /// The limit on time or memory, or the interrupt, that ended the work early.
     pub cut: Option<Bound>,
     /// The value of `--effort`, if the prover has used it up and there is no verdict.
@@ -57,15 +63,13 @@ impl ProveResult {
 
     /// Returns the verdict. A false lemma counts like a violated property.
     pub fn verdict(&self) -> Verdict {
-        if self.false_lemma.is_some() { Verdict::Violated } else { self.answer().verdict }
+        if self.false_lemmas.is_empty() { self.answer().verdict } else { Verdict::Violated }
     }
 
     /// Returns what is known about the lemma with this index among those that only proofs read.
     pub(crate) fn hint_status(&self, hint: usize) -> Option<&HintStatus> {
-        match &self.false_lemma {
-            Some((index, status)) if *index == hint => Some(status),
-            _ => self.own_answer.known.findings.last()?.hints.get(hint),
-        }
+        let judged = || self.own_answer.known.findings.last()?.hints.get(hint);
+        self.false_lemmas.get(&hint).or_else(judged)
     }
 
     /// Returns the other instance that refutes a goal, with its answer.
@@ -111,14 +115,18 @@ pub fn prove(
     let mut result = ProveResult {
         own_answer: own,
         other_instances: others,
-        false_lemma: None,
+        false_lemmas: BTreeMap::new(),
         cause: None,
         cut: None,
         exhausted_effort: None,
         unprovable: problem.unprovable.clone(),
     };
     if !result.verdict().is_negative() {
-        result.false_lemma = false_lemma(problem, &result, budget);
+        result.false_lemmas = false_lemmas(problem, &result, budget);
+        if let Some(found) = refute_goals_like_lemmas(problem, plan, &result, budget) {
+            result.other_instances.counterexample = Some(Box::new(found));
+            result.false_lemmas.clear();
+        }
     }
     if result.verdict() == Verdict::Inconclusive {
         // A search stops somewhat before these limits, so the budget may not show them.
@@ -142,19 +150,46 @@ pub fn prove(
 
 /// Tests the lemmas that only proofs read and that have no proof, unless `--property` has left out
 /// some goals.
-fn false_lemma(
+fn false_lemmas(
     problem: &Problem<'_>,
     result: &ProveResult,
     budget: &Budget,
-) -> Option<(usize, HintStatus)> {
+) -> BTreeMap<usize, HintStatus> {
     let all_goals = Problem::new(&problem.program, problem.analysis).for_any_inputs().goals;
     if problem.goals != all_goals {
-        return None;
+        return BTreeMap::new();
     }
     let mut hints = Vec::from_iter(0..problem.program.premises.hints.len());
     hints.retain(|&hint| !matches!(result.hint_status(hint), Some(HintStatus::Proved(_))));
-    let (hint, run) = prover::refute_hints(problem.proof_task(&all_goals).program, &hints, budget)?;
-    Some((hint, HintStatus::False(Box::new(run))))
+    let runs = prover::refute_hints(problem.proof_task(&all_goals).program, &hints, budget);
+    runs.into_iter().map(|(hint, run)| (hint, HintStatus::False(Box::new(run)))).collect()
+}
+
+/// Tries the open goals on the instances that violate lemmas. An input that the author of a lemma
+/// has overlooked may well break the program too.
+fn refute_goals_like_lemmas(
+    problem: &Problem<'_>,
+    plan: Plan,
+    result: &ProveResult,
+    budget: &Budget,
+) -> Option<RandomCounterexample> {
+    let is_open = |goal: Goal| {
+        let status = result.own_answer.goal_status(goal);
+        let is_proved = matches!(status, GoalStatus::Holds(HoldsBy::Theorem(_)));
+        !is_proved && !goal.is_reachability(&problem.program)
+    };
+    let mut goals = problem.goals.clone();
+    goals.outcome &= is_open(Goal::Outcome);
+    goals.properties.retain(|&index| is_open(Goal::Property(index)));
+    if goals.is_empty() {
+        return None;
+    }
+
+    let problem = Problem { goals, ..problem.clone() };
+    let hints = 0..problem.program.premises.hints.len();
+    let runs = hints.filter_map(|hint| result.hint_status(hint)?.violation());
+    let mut runs = runs.unique_by(|run| &run.instance).take(MAX_INSTANCES_OF_LEMMAS);
+    runs.find_map(|run| refute_on_instance(&problem, plan, run, budget))
 }
 
 /// Passes on an interim answer of the scheduler, as [`prove`] describes.
@@ -166,7 +201,7 @@ fn report_interim(
     let mut result = ProveResult {
         own_answer: answer.clone(),
         other_instances: OtherInstances::default(),
-        false_lemma: None,
+        false_lemmas: BTreeMap::new(),
         cause: None,
         cut: None,
         exhausted_effort: None,

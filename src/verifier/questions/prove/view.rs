@@ -1,9 +1,7 @@
 //! The answer of `prove` as a document.
-//!
-//! A *story* is the prover's account of a failed proof, such as a counterexample to induction. It
-//! need not be a real run.
 
 mod argument;
+pub mod failures;
 pub(crate) mod next;
 pub mod obstacles;
 mod rows;
@@ -15,20 +13,15 @@ use crate::json::Statistics;
 use crate::prove::proof::ProveCase;
 use crate::view::{self, MAX_GOALS, advice, classification, quoted_goal, runs, scope};
 use classifier::Theorem;
-use dedalus::program::Promise;
 use dedalus::program::PropertyKind;
 use itertools::Itertools as _;
-use prover::{CandidateCounterexample, HintStatus, Remark};
+use prover::Remark;
 use render::document::{Block, Document, DocumentPart, Headline, PartVisibility};
 use render::style::Tone;
-use render::words::{conjoined, counted};
+use render::words::conjoined;
 use semantics::budget::Bound;
 use verify::other_instances::{OtherInstances, SuggestedAssumption};
 use verify::{Goal, Verdict};
-use witness::trace::{RecordedRun, TraceSubject};
-
-/// The maximum number of failed proofs that an answer explains.
-const MAX_STORIES: usize = 2;
 
 /// The input for a suggested assumption gets a line of its own beyond this many characters.
 const MAX_SUGGESTION_WIDTH: usize = 110;
@@ -98,9 +91,12 @@ fn excluded_faults(proof: &ProveCase<'_>) -> String {
 
 /// Says what goes wrong, and on which instance.
 fn refuted(proof: &ProveCase<'_>) -> String {
-    if let Some((index, _)) = proof.found.false_lemma {
-        let place = proof.sources.file_and_line(proof.program.premises.hints[index].span);
-        return format!("a run violates the lemma at {place}");
+    let false_lemmas = proof.found.false_lemmas.keys();
+    let spans = false_lemmas.map(|&index| proof.program.premises.hints[index].span);
+    match &Vec::from_iter(spans.map(|span| proof.sources.file_and_line(span)).dedup())[..] {
+        [] => {}
+        [place] => return format!("a run violates the lemma at {place}"),
+        places => return format!("runs violate the lemmas at {}", conjoined(places, MAX_GOALS)),
     }
     let instance = if proof.found.other_instances.is_excluded {
         "unless you assume more about the inputs"
@@ -129,8 +125,7 @@ fn not_proved(proof: &ProveCase<'_>) -> String {
         return "there is nothing to prove, since the only goals are `reachable`".to_string();
     }
 
-    let open: Vec<String> =
-        proof.open_goals().map(|goal| quoted_goal(proof.program, goal)).collect();
+    let open = Vec::from_iter(proof.open_goals().map(|goal| failures::name_of(proof, goal)));
     let no_proof = if open.is_empty() || open.len() == goals.count() {
         "found no proof".to_string()
     } else {
@@ -194,8 +189,7 @@ pub fn document<'a>(proof: &ProveCase<'a>, statistics: &Statistics) -> Document<
         parts.extend(trace);
         parts.extend(suggestions);
     }
-    parts.extend(false_lemma_part(proof));
-    parts.extend(story_parts(proof));
+    parts.extend(failures::parts(proof));
     parts.extend(argument::parts(proof));
     parts.extend(rows::rows(proof).into_parts());
 
@@ -264,98 +258,4 @@ fn counterexample_schedules(case: &CheckCase<'_>) -> Vec<String> {
     } else {
         Vec::new()
     }
-}
-
-/// Returns the failed proofs that an answer explains, each with the name of its goal. Those of
-/// other goals are left out if a lemma fails, since they may need it.
-fn failed_proofs(proof: &ProveCase<'_>) -> Vec<(String, CandidateCounterexample)> {
-    if matches!(proof.verdict(), Verdict::Violated | Verdict::Diffluent) {
-        return Vec::new();
-    }
-
-    let mut stories = Vec::new();
-    for (span, finding) in proof.hints() {
-        if let Some(story) = finding.and_then(HintStatus::counterexample) {
-            stories.push((format!("the lemma at {}", proof.sources.file_and_line(span)), story));
-        }
-    }
-    let has_faulty_lemma = !stories.is_empty() || false_lemma_part(proof).is_some();
-    let is_lemma = |goal: Goal| {
-        goal.property().is_some_and(|index| {
-            matches!(proof.program.properties[index].promise, Some(Promise::Lemma))
-        })
-    };
-    let lemmas_first = proof.stories().sorted_by_key(|&(goal, _)| !is_lemma(goal));
-    if !has_faulty_lemma {
-        for (goal, story) in lemmas_first {
-            stories.push((quoted_goal(proof.program, goal), story.clone()));
-        }
-    }
-    stories.truncate(MAX_STORIES);
-    stories
-}
-
-/// Shows the run that violates the first false lemma, unless a goal is refuted.
-fn false_lemma_part<'a>(proof: &ProveCase<'a>) -> Option<DocumentPart<'a>> {
-    if proof.found.answer().verdict.is_negative() {
-        return None;
-    }
-    let refuting = proof.found.false_lemma.as_ref().map_or(0, |&(index, _)| index);
-    let (span, run) =
-        proof.hint_parts().skip(refuting).find_map(|(hint, status)| match status? {
-            HintStatus::False(run) => Some((hint.span, run)),
-            _ => None,
-        })?;
-    let place = proof.sources.file_and_line(span);
-    let instance =
-        run.instance.as_ref().map(|text| format!(", on the instance `{text}`")).unwrap_or_default();
-    let title = format!(
-        "The lemma at {place} is false after {}{instance}",
-        counted(run.records.len() as u64, "step")
-    );
-    let recorded = RecordedRun {
-        title,
-        shows_idle_steps: true,
-        ..RecordedRun::new(&run.records, run.records.len())
-    };
-    Some(runs::part(TraceSubject::new(&run.program, proof.sources, [recorded])))
-}
-
-/// Explains the failed proofs, or the likely cause of a counterexample.
-fn story_parts<'a>(proof: &ProveCase<'_>) -> Vec<DocumentPart<'a>> {
-    let mut parts = Vec::new();
-    for (goal, story) in failed_proofs(proof) {
-        parts.push(story_part(&story, story_heading(&goal, &story)));
-    }
-    if let Some(story) = &proof.found.cause
-        && let Some(obligation) = &story.obligation
-    {
-        parts.push(story_part(story, format!("A likely cause: it is not true that {obligation}")));
-    }
-    parts
-}
-
-/// Returns the lines that show the first failed proof while the work goes on, if there is one.
-pub fn first_obstacle(proof: &ProveCase<'_>) -> Vec<String> {
-    let Some((goal, story)) = failed_proofs(proof).into_iter().next() else { return Vec::new() };
-    let mut lines = vec![story_heading(&goal, &story)];
-    lines.extend(story.indented_lines().map(|line| format!("    {line}")));
-    lines.push("Watershed is still trying to get past this. Ctrl-C stops it.".to_string());
-    lines
-}
-
-fn story_heading(goal: &str, story: &CandidateCounterexample) -> String {
-    match &story.obligation {
-        Some(obligation) => format!("The proof of {goal} could not show that {obligation}"),
-        None => format!("How {goal} could fail, as far as the solver can tell"),
-    }
-}
-
-fn story_part<'a>(story: &CandidateCounterexample, heading: String) -> DocumentPart<'a> {
-    let mut lines: Vec<String> = story.indented_lines().collect();
-    if let Some(is_reached) = story.is_reached {
-        let run = if is_reached { "A simulated run" } else { "No simulated run" };
-        lines.push(format!("{run} reaches such a state with these updates in flight."));
-    }
-    DocumentPart::new("story", vec![Block::Code(lines)]).heading(heading)
 }

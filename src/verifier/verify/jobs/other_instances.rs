@@ -18,6 +18,7 @@ use crate::read::ReadResult;
 use crate::read::bare::BareProgram;
 use crate::scheduler::decide;
 use classifier::analyze;
+use prover::SimulatedViolation;
 use prover::instances::{CandidateAssumption, GeneratedInstance, InstanceGenerator};
 use semantics::assumptions::is_excluded;
 use semantics::budget::Budget;
@@ -28,6 +29,9 @@ use tracing::info;
 
 /// The maximum number of transitions in the search of one random instance.
 const MAX_TRANSITIONS: usize = 1 << 12;
+
+/// The same for an instance that violates a lemma, which is far more likely to refute a goal.
+const MAX_TRANSITIONS_AFTER_LEMMA: usize = 1 << 14;
 
 /// The final search of a refuting instance may be this many times as large.
 const CONFIRMATION_FACTOR: usize = 16;
@@ -143,10 +147,7 @@ struct RandomSearch<'s> {
 impl<'s> RandomSearch<'s> {
     /// Prepares a search for the goals of a problem.
     fn new(problem: &Problem<'s>, bare: &'s BareProgram, plan: Plan, budget: &Budget) -> Self {
-        let budget = Budget {
-            max_transitions: budget.max_transitions.min(MAX_TRANSITIONS),
-            ..budget.clone()
-        };
+        let budget = within(budget, MAX_TRANSITIONS);
         let generator = InstanceGenerator::new(problem.proof_task(&problem.goals).program);
         let problem = Problem { inputs: InputDomain::Given, bare: None, ..problem.clone() };
         RandomSearch {
@@ -282,20 +283,50 @@ impl<'s> RandomSearch<'s> {
     /// [Reads](Self::read) an instance, and decides it again.
     fn confirm(&self, instance: GeneratedInstance, size: Size) -> Option<Failure> {
         let text = self.generator.text(&instance);
-        let read = self.read(&instance);
-        let (program, _) = read.program.as_ref()?;
-        if is_excluded(program) {
-            return None;
-        }
-
-        let max_transitions = CONFIRMATION_FACTOR * self.budget.max_transitions;
-        let budget = Budget { max_transitions, ..self.budget.clone() };
-        let mut family = Family::new(&self.problem, self.plan_for(size), &self.budget);
-        let answer = family.decide_case(&text, &read, &budget, &mut |_| ()).ok()?;
-        family.add_case(&text, read, answer);
-        let enumeration_limit = None;
-        let (answer, refuting) = family.finish(enumeration_limit);
-        let counterexample = RandomCounterexample { answer, instance: refuting? };
+        let plan = self.plan_for(size);
+        let counterexample =
+            confirm(&self.problem, plan, &text, self.read(&instance), &self.budget)?;
         Some(Failure { instance, counterexample })
     }
+}
+
+/// Searches the instance of a run that violates a lemma for a counterexample to the goals.
+pub fn refute_on_instance(
+    problem: &Problem<'_>,
+    plan: Plan,
+    run: &SimulatedViolation,
+    budget: &Budget,
+) -> Option<RandomCounterexample> {
+    let text = run.instance.as_deref()?;
+    let read = problem.bare?.with_instance(text, &run.program.sizes_in_instance());
+    let problem = Problem { inputs: InputDomain::Given, bare: None, ..problem.clone() };
+    let budget = within(budget, MAX_TRANSITIONS_AFTER_LEMMA);
+    confirm(&problem, plan.without_theorems(), text, read, &budget)
+}
+
+fn within(budget: &Budget, max_transitions: usize) -> Budget {
+    Budget { max_transitions: budget.max_transitions.min(max_transitions), ..budget.clone() }
+}
+
+/// Decides an instance that was read from its text, and returns it if it refutes a goal.
+fn confirm(
+    problem: &Problem<'_>,
+    plan: Plan,
+    text: &str,
+    read: ReadResult,
+    budget: &Budget,
+) -> Option<RandomCounterexample> {
+    let (program, _) = read.program.as_ref()?;
+    if is_excluded(program) {
+        return None;
+    }
+
+    let max_transitions = CONFIRMATION_FACTOR * budget.max_transitions;
+    let larger = Budget { max_transitions, ..budget.clone() };
+    let mut family = Family::new(problem, plan, budget);
+    let answer = family.decide_case(text, &read, &larger, &mut |_| ()).ok()?;
+    family.add_case(text, read, answer);
+    let enumeration_limit = None;
+    let (answer, refuting) = family.finish(enumeration_limit);
+    Some(RandomCounterexample { answer, instance: refuting? })
 }

@@ -3,81 +3,177 @@
 //! The costs are heuristics: the more likely a condition is to be true by coincidence, the more it
 //! costs. Only columns of the same [class](crate::translate::sorts) are compared.
 
-use super::{MEMBER_COST, NEGATION_COST, ROLE_COST};
-use crate::cubes::{
-    self, Aspect, Column, Cube, CubeComparison, Destructor, Operand, RelationAspect,
-};
-use crate::guess::{BadState, Vocabulary};
-use crate::translate::{ClausalProgram, PredicateId, STAMP, ValuePart};
-use dedalus::program::Comparator::{Eq, Gt, Le, Lt, Ne};
+mod absences;
+
+use super::BadState;
+use crate::context::Context;
+use crate::cubes::{self, Column, Cube, CubeComparison, Destructor, NumericFacts, RelationAspect};
+use crate::guess::{StateSamples, Vocabulary};
+use crate::translate::{ClausalProgram, STAMP, ValuePart};
+use absences::Slot;
+use bitvec::vec::BitVec;
+use dedalus::program::Comparator::{Eq, Ge, Gt, Le, Lt, Ne};
 use dedalus::program::Value;
 use dedalus::program::cube::Operand::{Constant, Plus, Remainder, Variable};
 use itertools::Itertools as _;
 use smt::terms::{SmtTerm, Sort, TermHead};
-use std::collections::BTreeSet;
 
-/// The costs of comparing two columns: `X != Y`, and `X != Y + 1`.
+/// The cost of a negated atom.
+pub(super) const NEGATION_COST: usize = 3;
+
+/// The cost of `X in S`.
+pub(super) const MEMBER_COST: usize = 2;
+
+/// The cost of saying that a node has a role, or lacks it. Most proofs need such type invariants,
+/// and they are easy to prove.
+pub(super) const ROLE_COST: usize = 2;
+
+/// The costs of comparing two columns: `X != Y`, `X < Y` unless they are numbers, and `X != Y + 1`.
 const EQUALITY_COST: usize = 1;
+const ORDER_COST: usize = 2;
 const SUCCESSOR_COST: usize = 4;
+
+/// The cost of `X == Y` within an atom, and of saying which node has a fact.
+const SPECIAL_CASE_COST: usize = 8;
 
 /// The costs of comparing with a constant: `X != none`, `X % 2 == 0`, `X < 3`, and `X != 3`.
 const SYMBOL_COST: usize = 2;
 const REMAINDER_COST: usize = 2;
-const BELOW_INTEGER_COST: usize = 5;
+const BOUND_COST: usize = 3;
 const OTHER_INTEGER_COST: usize = 6;
 
 /// The further cost of negating a table that is not in [`BadState::absence_matters`].
 const IRRELEVANT_ABSENCE_COST: usize = 5;
 
-/// The maximum number of negated atoms for each table.
-const MAX_NEGATIONS: usize = 64;
+/// The maximum number of conditions for some atoms.
+const MAX_CONDITIONS: usize = 2048;
 
-pub(super) struct Condition {
-    pub cost: usize,
-    /// A cube with just one comparison or negated atom.
-    pub literal: Cube,
+enum Literal {
+    Test(CubeComparison),
+    /// The table with this index in [`Conditions::tables`] has no such row.
+    Absent(usize, Box<[Slot]>),
+    /// A cube with just one negated pattern.
+    Unless(Box<Cube>),
 }
 
-/// Returns the conditions on some atoms, whether true or not. The columns of the atoms must be the
-/// variables 0, 1, 2, …. Of two conditions with the same cost, the weaker one comes first.
-/// Also returns the number of variables, including those that only a condition has.
-pub(super) fn candidates(
-    rules: &ClausalProgram,
-    atoms: &Cube,
-    state: &BadState<'_>,
-) -> (Vec<Condition>, usize) {
-    let columns: Vec<Column> =
-        cubes::variable_columns(atoms, rules).unwrap_or_default().into_values().collect();
-    let mut builder =
-        Builder { rules, columns: &columns, next_wildcard: columns.len(), conditions: Vec::new() };
-    for variable in columns.iter().positions(|(class, _)| *class != STAMP || state.compares_stamps)
-    {
-        builder.compare_with_variables(variable);
-        builder.compare_with_constants(variable);
-        builder.deny_initial_tuples(variable);
-        builder.deny_members(variable);
-    }
-    let is_at_one_node = atoms.present.iter().all(|((aspect, _), row)| {
-        matches!(aspect, Aspect::Kept | Aspect::Ever) && row.first() == Some(&Variable(0))
-    });
-    for &table in state.facts.rows.keys() {
-        let are_distinct =
-            BTreeSet::from_iter(cubes::tables(atoms).chain([table])).len() > atoms.present.len();
-        let is_local =
-            matches!(table.0, Aspect::Kept | Aspect::Ever) && is_at_one_node && are_distinct;
-        if is_local || state.vocabulary == Vocabulary::Free {
-            builder.negate(table, state);
+struct Condition {
+    cost: usize,
+    literal: Literal,
+}
+
+/// The conditions on some atoms, whether true or not.
+#[derive(Default)]
+pub(super) struct Conditions {
+    /// The cheapest come first, and of two with the same cost, the weaker one.
+    list: Vec<Condition>,
+    /// The tables that they negate, each with whether it is a role.
+    tables: Vec<(RelationAspect, bool)>,
+    /// The constants that their slots refer to.
+    constants: Vec<Value>,
+    /// The number of variables of the atoms.
+    variable_count: usize,
+}
+
+impl Conditions {
+    /// The columns of the atoms must be the variables 0, 1, 2, and so on.
+    pub(super) fn new(
+        context: &Context<'_>,
+        rules: &ClausalProgram,
+        samples: &StateSamples<'_>,
+        atoms: &Cube,
+        state: &BadState<'_>,
+    ) -> Conditions {
+        let columns: Vec<Column> =
+            cubes::variable_columns(atoms, rules).unwrap_or_default().into_values().collect();
+        let conditions = Conditions { variable_count: columns.len(), ..Conditions::default() };
+        let mut builder = Builder { context, rules, samples, atoms, columns: &columns, conditions };
+        for (variable, (class, _)) in columns.iter().enumerate() {
+            if *class != STAMP || state.compares_stamps {
+                builder.compare_with_variables(variable);
+                builder.compare_with_constants(variable);
+                builder.deny_initial_tuples(variable);
+                builder.deny_members(variable);
+            }
         }
+        builder.add_absences(state);
+
+        let mut conditions = builder.conditions;
+        conditions.list.sort_by_key(|condition| condition.cost);
+        conditions.list.truncate(MAX_CONDITIONS);
+        conditions
     }
-    (builder.conditions, builder.next_wildcard)
+
+    pub(super) fn len(&self) -> usize {
+        self.list.len()
+    }
+
+    /// Returns the cost of each condition, if it is to exclude this state.
+    pub(super) fn costs_in(&self, state: &BadState<'_>) -> Vec<usize> {
+        let penalty = |&(table, is_role): &(RelationAspect, bool)| match state.vocabulary {
+            _ if is_role || state.absence_matters.contains(&table) => 0,
+            Vocabulary::History => 1,
+            Vocabulary::Free => IRRELEVANT_ABSENCE_COST,
+        };
+        let penalties = Vec::from_iter(self.tables.iter().map(penalty));
+        let cost = |condition: &Condition| match condition.literal {
+            Literal::Absent(table, _) => condition.cost + penalties[table],
+            Literal::Test(_) | Literal::Unless(_) => condition.cost,
+        };
+        self.list.iter().map(cost).collect()
+    }
+
+    /// Returns which conditions a match of the atoms satisfies.
+    pub(super) fn satisfied(
+        &self,
+        facts: &NumericFacts,
+        binding: &mut [Option<i64>],
+    ) -> BitVec<u64> {
+        let tables = Vec::from_iter(self.tables.iter().map(|&(table, _)| facts.rows_of(table)));
+        let constants = Vec::from_iter(self.constants.iter().map(|&value| facts.constant(value)));
+        let values = Vec::from_iter(binding.iter().map(|value| value.unwrap_or_default()));
+
+        let mut satisfied = BitVec::repeat(false, self.list.len());
+        for (index, condition) in self.list.iter().enumerate() {
+            let holds = match &condition.literal {
+                Literal::Test(test) => facts.passes_test(test, binding),
+                Literal::Unless(cube) => facts.satisfies(cube, binding),
+                Literal::Absent(table, slots) => !tables[*table].iter().any(|row| {
+                    let mut columns = slots.iter().zip(&*row.values);
+                    columns.all(|(slot, &value)| slot.accepts(value, facts, &values, &constants))
+                }),
+            };
+            satisfied.set(index, holds);
+        }
+        satisfied
+    }
+
+    /// Returns the cube with the atoms, and with the conditions that have these indices.
+    pub(super) fn added_to(&self, atoms: &Cube, chosen: &[u16]) -> Cube {
+        let mut cube = atoms.clone();
+        let mut next_variable = self.variable_count;
+        for &index in chosen {
+            match &self.list[usize::from(index)].literal {
+                Literal::Test(test) => cube.tests.push(*test),
+                Literal::Unless(literal) => cube.conjoin(Cube::clone(literal)),
+                Literal::Absent(table, slots) => {
+                    let (table, _) = self.tables[*table];
+                    cube.conjoin(absences::negation(table, slots, &self.constants, next_variable));
+                    next_variable += slots.len();
+                }
+            }
+        }
+        cube
+    }
 }
 
 struct Builder<'b> {
+    context: &'b Context<'b>,
     rules: &'b ClausalProgram,
-    /// The column that binds each variable. Greater variables are wildcards.
+    samples: &'b StateSamples<'b>,
+    atoms: &'b Cube,
+    /// The column that binds each variable.
     columns: &'b [Column],
-    next_wildcard: usize,
-    conditions: Vec<Condition>,
+    conditions: Conditions,
 }
 
 impl<'b> Builder<'b> {
@@ -87,21 +183,25 @@ impl<'b> Builder<'b> {
 
     fn constants_of(&self, class: usize) -> impl Iterator<Item = Value> + use<'b> {
         let constants = self.rules.constants.iter().filter(move |constant| constant.class == class);
-        constants.map(|constant| constant.value)
+        constants.map(|constant| constant.value).sorted().dedup()
     }
 
     fn add_comparison(&mut self, cost: usize, comparison: CubeComparison) {
-        let literal = Cube { tests: vec![comparison], ..Cube::default() };
-        self.conditions.push(Condition { cost, literal });
+        self.conditions.list.push(Condition { cost, literal: Literal::Test(comparison) });
+    }
+
+    fn add_negation(&mut self, cost: usize, literal: Cube) {
+        self.conditions.list.push(Condition { cost, literal: Literal::Unless(Box::new(literal)) });
     }
 
     fn compare_with_variables(&mut self, left: usize) {
         let (class, sort) = &self.columns[left];
         let order_cost = self.order_cost(*class);
         for right in self.variables_of(*class).filter(|&right| right != left) {
-            // `!=` is symmetric, so one direction is enough.
+            // These are symmetric, so one direction is enough.
             if right < left {
                 self.add_comparison(EQUALITY_COST, (Ne, Variable(left), Variable(right)));
+                self.add_comparison(SPECIAL_CASE_COST, (Eq, Variable(left), Variable(right)));
             }
             if *sort == Sort::Int {
                 self.add_comparison(order_cost, (Le, Variable(left), Variable(right)));
@@ -118,16 +218,21 @@ impl<'b> Builder<'b> {
     }
 
     /// Returns the cost of `X < Y` in a class. For numbers, it is as cheap as `X == Y`, because
-    /// equal numbers in a counterexample are usually just one case of an inequality. The order of
-    /// other values is rarely of interest.
+    /// equal numbers in a counterexample are usually just one case of an inequality.
     fn order_cost(&self, class: usize) -> usize {
         if self.rules.numbers.contains(&class) || self.rules.compounds.contains_key(&class) {
             EQUALITY_COST
-        } else if class == STAMP || class == self.rules.node_class {
-            2
         } else {
-            5
+            ORDER_COST
         }
+    }
+
+    /// Whether a variable is the location of a static fact. Any node may have an input, although
+    /// the rules read it at only one.
+    fn is_input(&self, variable: usize) -> bool {
+        self.atoms.present.iter().any(|((_, predicate), row)| {
+            self.rules[*predicate].is_static() && row.first() == Some(&Variable(variable))
+        })
     }
 
     fn compare_with_constants(&mut self, variable: usize) {
@@ -135,16 +240,17 @@ impl<'b> Builder<'b> {
         for value in self.constants_of(class) {
             let comparison = |comparator| (comparator, Variable(variable), Constant(value));
             if value.integer().is_some() {
-                for comparator in [Le, Lt] {
-                    self.add_comparison(BELOW_INTEGER_COST, comparison(comparator));
+                for comparator in [Le, Lt, Ge] {
+                    self.add_comparison(BOUND_COST, comparison(comparator));
                 }
                 for comparator in [Ne, Gt, Eq] {
                     self.add_comparison(OTHER_INTEGER_COST, comparison(comparator));
                 }
             } else {
-                for comparator in [Ne, Eq] {
-                    self.add_comparison(SYMBOL_COST, comparison(comparator));
-                }
+                let is_special = class == self.rules.node_class && !self.is_input(variable);
+                self.add_comparison(SYMBOL_COST, comparison(Ne));
+                let cost = if is_special { SPECIAL_CASE_COST } else { SYMBOL_COST };
+                self.add_comparison(cost, comparison(Eq));
             }
         }
 
@@ -178,7 +284,7 @@ impl<'b> Builder<'b> {
                 row.insert(0, Variable(variable));
                 let literal =
                     Cube { patterns: vec![(Destructor::Fields, row)], ..Cube::default() }.negated();
-                self.conditions.push(Condition { cost: EQUALITY_COST, literal });
+                self.add_negation(EQUALITY_COST, literal);
             }
         }
     }
@@ -192,97 +298,7 @@ impl<'b> Builder<'b> {
         for element in self.variables_of(element_class) {
             let patterns = vec![(Destructor::Member, vec![Variable(set), Variable(element)])];
             let literal = Cube { patterns, ..Cube::default() }.negated();
-            self.conditions.push(Condition { cost: MEMBER_COST + 1, literal });
+            self.add_negation(MEMBER_COST + 1, literal);
         }
-    }
-
-    /// Adds the negated atoms of a table.
-    fn negate(&mut self, table: RelationAspect, state: &BadState<'_>) {
-        let (_, predicate) = table;
-        for row in self.negated_rows(table) {
-            let is_history = state.vocabulary == Vocabulary::History;
-            if is_history && row.first() != Some(&Variable(0)) {
-                continue;
-            }
-            // Each wildcard makes the invariant weaker, so it has a cost.
-            let wildcards = self.count_avoidable_wildcards(predicate, &row);
-            let cost = if self.rules.is_role(predicate) && wildcards == 0 {
-                ROLE_COST
-            } else if state.absence_matters.contains(&table) {
-                NEGATION_COST + wildcards
-            } else if is_history {
-                NEGATION_COST + wildcards + 1
-            } else {
-                NEGATION_COST + wildcards + IRRELEVANT_ABSENCE_COST
-            };
-            let row = row.into_iter().map(|operand| self.with_own_wildcard(operand)).collect();
-            let atom = Cube { present: vec![(table, row)], ..Cube::default() };
-            self.conditions.push(Condition {
-                cost,
-                literal: Cube { absent: atom.present.clone(), ..Cube::default() },
-            });
-            if table.0 == Aspect::Flying && state.absence_matters.contains(&table) {
-                self.deny_later(&atom, cost + EQUALITY_COST);
-            }
-        }
-    }
-
-    /// Adds `notin (flying m(…) at U, T < U)`. On an ordered channel, a stale message is harmless
-    /// if its repair is behind it.
-    fn deny_later(&mut self, atom: &Cube, cost: usize) {
-        let (table, row) = &atom.present[0];
-        let has_stamp = self.rules.columns(*table).last().is_some_and(|(class, _)| *class == STAMP);
-        if !has_stamp || !self.rules.has_fifo() {
-            return;
-        }
-        let position = row[row.len() - 1];
-        for earlier in self.variables_of(STAMP) {
-            let literal =
-                Cube { tests: vec![(Lt, Variable(earlier), position)], ..atom.clone() }.negated();
-            self.conditions.push(Condition { cost, literal });
-        }
-    }
-
-    /// Renames a wildcard, because no two may be the same variable.
-    fn with_own_wildcard(&mut self, operand: Operand) -> Operand {
-        if operand != Variable(self.columns.len()) {
-            return operand;
-        }
-        self.next_wildcard += 1;
-        Variable(self.next_wildcard - 1)
-    }
-
-    /// Returns the ways to fill each column of a table with a bound variable, a symbol or a
-    /// wildcard. The stamp of a message, which is its sender and time, gets only wildcards.
-    fn negated_rows(&self, table: RelationAspect) -> Vec<Vec<Operand>> {
-        let (_, predicate) = table;
-        let width = self.rules[predicate].sorts.len();
-        let mut rows = vec![Vec::new()];
-        for (column, (class, _)) in self.rules.columns(table).into_iter().enumerate() {
-            let mut options = Vec::new();
-            if column < width && class != STAMP {
-                options.extend(self.variables_of(class).map(Variable));
-                let symbols = self.constants_of(class).filter(|value| value.integer().is_none());
-                options.extend(symbols.map(Constant));
-            }
-            options.push(Variable(self.columns.len()));
-
-            let combinations = rows.iter().cartesian_product(&options);
-            rows = combinations.map(|(row, &option)| [&row[..], &[option]].concat()).collect();
-            // Keep the last rows, which include the one that has only wildcards.
-            let excess = rows.len().saturating_sub(MAX_NEGATIONS);
-            rows.drain(..excess);
-        }
-        rows
-    }
-
-    /// Counts the wildcards of a row in whose place a bound variable could stand.
-    fn count_avoidable_wildcards(&self, predicate: PredicateId, row: &[Operand]) -> usize {
-        let is_wildcard =
-            |operand| matches!(operand, Variable(number) if number >= self.columns.len());
-        let has_variables = |class| self.variables_of(class).next().is_some();
-        std::iter::zip(row, &self.rules[predicate].classes)
-            .filter(|&(&operand, &class)| is_wildcard(operand) && has_variables(class))
-            .count()
     }
 }

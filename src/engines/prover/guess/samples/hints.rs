@@ -4,15 +4,13 @@
 //! rules and `drift`, and all its facts come from the reference evaluator.
 
 use super::encode_fact;
-use super::reachable::{
-    MAX_ROWS, SampleSet, SimulatedViolation, is_recorded, run_until_match, shortened, steps_of_run,
-    with_small_steps,
-};
-use super::recorder::Recorder;
+use super::reachable::{MAX_ROWS, steps_of_run, with_small_steps};
+use super::recorder::Replay;
+use super::violations::{SimulatedViolation, is_recorded, run_until_match, shortened};
 use crate::cubes::{Aspect, Cube, CubeMatcher, NumericFacts};
+use crate::instances::InstanceGenerator;
 use crate::instances::generate::ORIGINAL_SEED;
 use crate::instances::trace::RandomRun;
-use crate::instances::{GeneratedInstance, InstanceGenerator};
 use crate::translate::{ClausalProgram, translate};
 use dedalus::program::{HintKind, Program};
 use dedalus::schedule::ScheduledStep;
@@ -27,15 +25,16 @@ const RUNS: u64 = 96;
 /// A fair run must repeat itself before it has evaluated this many rules and facts.
 const MAX_RUN_WORK: usize = 1 << 13;
 
-/// Returns one of some [hints](dedalus::program::Premises::hints), given by their indices, with a
-/// short run that violates it. It prefers the program's own instance.
+/// Returns those of some [hints](dedalus::program::Premises::hints), given by their indices, that a
+/// run violates, each with a short one. It prefers the program's own instance.
 pub fn refute_hints(
     program: &Program,
     hints: &[usize],
     budget: &Budget,
-) -> Option<(usize, SimulatedViolation)> {
+) -> BTreeMap<usize, SimulatedViolation> {
+    let mut violations = BTreeMap::new();
     if hints.is_empty() {
-        return None;
+        return violations;
     }
     let rules = &translate(program);
     let generator = InstanceGenerator::with_rules(program, rules);
@@ -52,14 +51,15 @@ pub fn refute_hints(
         instance.program.delivery.drift = program.delivery.drift;
 
         let tester = Tester { program: &instance.program, rules, budget };
-        if let Some((hint, records)) = tester.refute(&hints, seed) {
-            let text = |it: &GeneratedInstance| it.text_with(&BTreeMap::new());
-            let text = if is_own { None } else { Some(text(&instance)) };
-            let run = SimulatedViolation { program: instance.program, instance: text, records };
-            return Some((hint, run));
+        for (hint, records) in tester.refute(&hints, seed) {
+            violations.insert(hint, SimulatedViolation::new(&instance, is_own, records));
+        }
+        hints.retain(|hint| !violations.contains_key(hint));
+        if hints.is_empty() {
+            break;
         }
     }
-    None
+    violations
 }
 
 /// Runs one instance.
@@ -70,18 +70,18 @@ struct Tester<'t> {
 }
 
 impl<'t> Tester<'t> {
-    /// Returns the first hint that the runs for a seed violate, with the steps of such a run.
-    fn refute(&self, hints: &[usize], seed: u64) -> Option<(usize, Vec<StepRecord>)> {
-        let steps = steps_of_run(self.program, SampleSet::Training, seed, self.budget);
+    /// Returns the hints that the runs for a seed violate, each with the steps of such a run.
+    fn refute(&self, hints: &[usize], seed: u64) -> Vec<(usize, Vec<StepRecord>)> {
+        let steps = steps_of_run(self.program, seed).schedule(self.program, self.budget);
         let states = self.states(steps.clone());
         let needs_fair_run = hints.iter().any(|&it| self.rules.hints[it].kind == HintKind::Rest);
         let fair_run = if needs_fair_run { self.fair_run(seed) } else { None };
 
-        hints.iter().find_map(|&hint| {
+        let violation = |&hint: &usize| {
             let cube = &self.rules.hints[hint].cube;
             let records = match self.rules.hints[hint].kind {
                 HintKind::States if has_match(cube, &states) => {
-                    let replay = |steps| run_until_match(self.recorder(steps)?, cube);
+                    let replay = |steps| run_until_match(self.replay(steps)?, cube);
                     shortened(steps.clone(), replay)?
                 }
                 HintKind::States => return None,
@@ -98,19 +98,20 @@ impl<'t> Tester<'t> {
                 }
             };
             Some((hint, records))
-        })
+        };
+        hints.iter().filter_map(violation).collect()
     }
 
-    fn recorder(&self, steps: Vec<ScheduledStep>) -> Option<Recorder<'t>> {
-        Recorder::new(self.program, self.rules, steps, self.budget)
+    fn replay(&self, steps: Vec<ScheduledStep>) -> Option<Replay<'t>> {
+        Replay::new(self.program, self.rules, steps, self.budget)
     }
 
     /// Returns the first state of a run and the one after each step, until they get too large.
     fn states(&self, steps: Vec<ScheduledStep>) -> Vec<NumericFacts> {
-        let Some(mut recorder) = self.recorder(steps) else { return Vec::new() };
-        let mut states = vec![recorder.current_state()];
-        while states[states.len() - 1].row_count() < MAX_ROWS && recorder.take_step().is_some() {
-            states.push(recorder.current_state());
+        let Some(mut replay) = self.replay(steps) else { return Vec::new() };
+        let mut states = vec![replay.state().clone()];
+        while replay.state().row_count() < MAX_ROWS && replay.take_step().is_some() {
+            states.push(replay.state().clone());
         }
         states
     }

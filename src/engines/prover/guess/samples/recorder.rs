@@ -4,26 +4,25 @@
 use super::encode_fact;
 use crate::cubes::Aspect::{self, Ever, Flying, Kept, Latest, Plain, Sent};
 use crate::cubes::{NumericFacts, NumericRow};
-use crate::translate::{AggregateKind, ClausalProgram, PredicateId, PredicateKind, predicate_of};
+use crate::translate::{
+    AggregateKind, ArrivalKind, ClausalProgram, PredicateId, PredicateKind, predicate_of,
+};
 use dedalus::program::{Fact, NodeId, Program, RelationId, When};
 use dedalus::schedule::ScheduledStep;
 use semantics::budget::Budget;
 use semantics::snapshot::VisibleNodes;
 use semantics::{Simulation, StepRecord};
+use std::rc::Rc;
 
-pub(super) struct Recorder<'r> {
+/// A run that follows a schedule, with its current state.
+pub(super) struct Replay<'r> {
     simulation: Simulation<'r>,
     steps: std::vec::IntoIter<ScheduledStep>,
-    encoder: Encoder<'r>,
-    /// The tables that are built up step by step: `ever`, history, and messages with their
-    /// *stamps*, which say who sent them and when.
-    past: NumericFacts,
-    /// The number of steps so far.
-    position: i64,
+    recorder: Recorder<'r>,
 }
 
-impl<'r> Recorder<'r> {
-    /// Returns `None` if the program has static views, and they cannot be evaluated.
+impl<'r> Replay<'r> {
+    /// Returns `None` if the first state cannot be evaluated.
     pub(super) fn new(
         program: &'r Program,
         rules: &'r ClausalProgram,
@@ -31,47 +30,86 @@ impl<'r> Recorder<'r> {
         budget: &'r Budget,
     ) -> Option<Self> {
         let mut simulation = Simulation::memoizing(program, budget);
-        let is_stored = rules.predicate_ids().map(|predicate| rules.is_stored(predicate)).collect();
-        let encoder = Encoder { program, rules, is_stored };
-        let mut past = NumericFacts::default();
-        for node in program.node_ids() {
-            past.add((Plain, rules.node), vec![encoder.node(node)]);
-        }
-        for node in program.node_ids() {
-            for fact in initial_facts(program, node) {
-                if encoder.is_stored[fact.relation] {
-                    encoder.add(&mut past, Ever, node, &fact);
-                }
-            }
-        }
-        for fact in static_views(&mut simulation, rules)? {
-            let (predicate, values) = encode_fact(program, rules, None, &fact);
-            past.add((Plain, predicate), values);
-            add_values(&mut past, &fact);
-        }
-        Some(Recorder { simulation, steps: steps.into_iter(), encoder, past, position: 0 })
+        let recorder = Recorder::new(&mut simulation, rules)?;
+        Some(Replay { simulation, steps: steps.into_iter(), recorder })
     }
 
-    /// Returns `None` at the end of the run, or if the step fails.
+    /// Returns `None` at the end of the run, or if the step or the views after it fail.
     pub(super) fn take_step(&mut self) -> Option<StepRecord> {
         let record = self.simulation.deliver(&self.steps.next()?).ok()?;
+        self.recorder.record(&mut self.simulation, &record)?;
+        Some(record)
+    }
+
+    pub(super) fn state(&self) -> &NumericFacts {
+        &self.recorder.state
+    }
+}
+
+/// Keeps a state up to date with a simulation.
+pub(super) struct Recorder<'r> {
+    encoder: Encoder<'r>,
+    /// Its messages end with their *stamps*, which say who sent them and when.
+    pub state: NumericFacts,
+    /// The number of steps so far.
+    position: i64,
+}
+
+impl<'r> Recorder<'r> {
+    /// Describes the first state. Returns `None` if its views cannot be evaluated.
+    pub(super) fn new(simulation: &mut Simulation<'r>, rules: &'r ClausalProgram) -> Option<Self> {
+        let program = simulation.program();
+        let is_stored = rules.predicate_ids().map(|predicate| rules.is_stored(predicate)).collect();
+        let encoder = Encoder { program, rules, is_stored };
+        let mut recorder = Recorder { encoder, state: NumericFacts::default(), position: 0 };
+
+        for fact in static_views(simulation, rules)? {
+            recorder.add_plain(None, &fact);
+        }
+        for node in program.node_ids() {
+            recorder.state.add((Plain, rules.node), vec![recorder.encoder.node(node)]);
+            for fact in simulation.idle_facts(node).ok()?.iter() {
+                if rules.predicates[fact.relation].is_static() {
+                    recorder.add_plain(Some(node), fact);
+                }
+            }
+            for fact in initial_facts(program, node) {
+                if recorder.encoder.is_stored[fact.relation] {
+                    recorder.encoder.add(&mut recorder.state, Ever, node, &fact);
+                }
+            }
+            recorder.update_node(simulation, node)?;
+        }
+        Some(recorder)
+    }
+
+    /// Follows the latest step of the simulation. Returns `None` if the views after it fail.
+    pub(super) fn record(
+        &mut self,
+        simulation: &mut Simulation<'_>,
+        record: &StepRecord,
+    ) -> Option<()> {
         self.position += 1;
 
-        let Encoder { program, rules, ref is_stored } = self.encoder;
+        let Encoder { rules, ref is_stored, .. } = self.encoder;
         let stored = record.carried.iter().filter(|fact| is_stored[fact.relation]);
         for fact in record.derived.iter().chain(stored) {
             if rules.predicates[fact.relation].relation.is_some() {
-                self.encoder.add(&mut self.past, Ever, record.node, fact);
+                self.encoder.add(&mut self.state, Ever, record.node, fact);
             }
         }
         for fact in &record.recorded {
-            let (predicate, values) = encode_fact(program, rules, None, fact);
-            self.past.add((Plain, predicate), values);
-            add_values(&mut self.past, fact);
+            self.add_plain(None, fact);
         }
-        self.remove_delivered(&record);
-        self.add_sent(&record);
-        Some(record)
+        self.remove_delivered(record);
+        self.add_sent(record);
+        self.update_node(simulation, record.node)
+    }
+
+    fn add_plain(&mut self, node: Option<NodeId>, fact: &Fact) {
+        let (predicate, values) = encode_fact(self.encoder.program, self.encoder.rules, node, fact);
+        self.state.add((Plain, predicate), values);
+        add_values(&mut self.state, fact);
     }
 
     /// Removes the oldest copies in flight of what a step receives. A delivery names its sender
@@ -79,7 +117,7 @@ impl<'r> Recorder<'r> {
     fn remove_delivered(&mut self, record: &StepRecord) {
         for message in &record.delivered {
             let (predicate, rows) = self.encoder.parts(record.node, &message.fact);
-            let flying = self.past.rows.entry((Flying, predicate)).or_default();
+            let flying = self.state.rows_mut((Flying, predicate));
             for mut prefix in rows {
                 prefix.extend(message.from.map(|sender| self.encoder.node(sender)));
                 let copies = flying.extract_if(.., |row| row.values.starts_with(&prefix));
@@ -94,41 +132,64 @@ impl<'r> Recorder<'r> {
         for message in
             record.sent.iter().filter(|message| program.is_message(message.fact.relation))
         {
-            add_values(&mut self.past, &message.fact);
+            add_values(&mut self.state, &message.fact);
             let (predicate, rows) = self.encoder.parts(message.node, &message.fact);
             for mut values in rows {
                 values.extend(stamp);
                 // Unlike the other tables, this one is in the order of sending, and may have
                 // duplicates.
-                let flying = self.past.rows.entry((Flying, predicate)).or_default();
+                let flying = self.state.rows_mut((Flying, predicate));
                 for _ in 0..record.copies(message) {
-                    flying.push(NumericRow { values: values.clone(), first_step: 0, last_step: 0 });
+                    flying.push(NumericRow::new(values.clone()));
                 }
-                self.past.add((Sent, predicate), values);
+                self.state.add((Sent, predicate), values);
             }
         }
     }
 
-    /// Returns the past, along with what the nodes have now.
-    pub(super) fn current_state(&mut self) -> NumericFacts {
-        let mut state = self.past.clone();
-        for node in self.encoder.program.node_ids() {
-            self.add_kept(&mut state, node);
-            for fact in self.simulation.latest(node).into_iter().flatten() {
-                self.encoder.add(&mut state, Latest, node, fact);
-            }
-            for timer in self.simulation.timers(node).iter() {
-                self.encoder.add(&mut state, Flying, node, timer);
+    /// Replaces what a node has now: its `kept` and `latest` facts, and its timers.
+    fn update_node(&mut self, simulation: &mut Simulation<'_>, node: NodeId) -> Option<()> {
+        let mut own = NumericFacts {
+            parts: std::mem::take(&mut self.state.parts),
+            originals: std::mem::take(&mut self.state.originals),
+            ..NumericFacts::default()
+        };
+        self.add_kept(simulation, &mut own, node)?;
+        for fact in simulation.latest(node).into_iter().flatten() {
+            self.encoder.add(&mut own, Latest, node, fact);
+        }
+        for timer in simulation.timers(node).iter() {
+            self.encoder.add(&mut own, Flying, node, timer);
+        }
+
+        for &table in own.rows.keys() {
+            self.state.rows.entry(table).or_default();
+        }
+        let location = self.encoder.node(node);
+        for (&table, rows) in &mut self.state.rows {
+            let is_timer = self.encoder.rules[table.1].arrival == Some(ArrivalKind::Timer);
+            if matches!(table.0, Kept | Latest) || (table.0 == Flying && is_timer) {
+                let start = rows.partition_point(|row| row.values[0] < location);
+                let end = rows.partition_point(|row| row.values[0] <= location);
+                if rows[start..end] != *own.rows_of(table) {
+                    Rc::make_mut(rows).splice(start..end, own.rows_of(table).iter().cloned());
+                }
             }
         }
-        state
+        self.state.parts = own.parts;
+        self.state.originals = own.originals;
+        Some(())
     }
 
     /// Adds what `kept` reads at a node (semantics §1, *Lemmas*).
-    fn add_kept(&mut self, state: &mut NumericFacts, node: NodeId) {
-        let Recorder { simulation, encoder, .. } = self;
-        let idle = simulation.idle_facts(node).unwrap_or_default();
-        for fact in idle.iter() {
+    fn add_kept(
+        &self,
+        simulation: &mut Simulation<'_>,
+        state: &mut NumericFacts,
+        node: NodeId,
+    ) -> Option<()> {
+        let encoder = &self.encoder;
+        for fact in simulation.idle_facts(node).ok()?.iter() {
             encoder.add_kept(state, node, fact, Storage::View);
         }
 
@@ -144,6 +205,7 @@ impl<'r> Recorder<'r> {
         for fact in simulation.carried(node) {
             encoder.add_kept(state, node, fact, Storage::Stored);
         }
+        Some(())
     }
 }
 
@@ -166,10 +228,13 @@ impl Encoder<'_> {
         NumericFacts::encode(self.program.node_value(node))
     }
 
+    /// Adds a fact, unless it is static. The first state has all of those.
     fn add(&self, state: &mut NumericFacts, aspect: Aspect, node: NodeId, fact: &Fact) {
+        if self.rules.predicates[fact.relation].is_static() {
+            return;
+        }
         let (predicate, values) = encode_fact(self.program, self.rules, Some(node), fact);
-        let is_static = self.rules[predicate].is_static();
-        state.add((if is_static { Plain } else { aspect }, predicate), values);
+        state.add((aspect, predicate), values);
         add_values(state, fact);
     }
 
@@ -182,6 +247,7 @@ impl Encoder<'_> {
         }
         if let PredicateKind::Aggregate(AggregateKind::Collection, elements) =
             self.rules.predicates[fact.relation].kind
+            && !self.rules[elements].is_static()
             && fits(elements)
         {
             for row in self.parts(node, fact).1 {

@@ -217,7 +217,7 @@ impl TraceWriter<'_, '_> {
             .rows
             .into_iter()
             .flat_map(|((_, predicate), rows)| {
-                rows.into_iter().map(move |row| (predicate, row.values))
+                Vec::from_iter(rows.iter().map(|row| (predicate, row.values.to_vec())))
             })
             .collect()
     }

@@ -6,15 +6,16 @@ use super::law::{self, Law, moments, same_run};
 use super::steps::Stage::Holds;
 use super::steps::StepTheory;
 use crate::encoding::{equal, truth};
-use crate::translate::sorts::overloaded;
+use crate::translate::sorts::{ValuePart, overloaded};
 use crate::translate::{
     AggregateKind, ClassIndex, ClauseLiteral, Predicate, PredicateId, PredicateKind,
 };
 use dedalus::plant_bug;
 use itertools::{Itertools as _, iproduct};
-use smt::terms::{AxiomSource, SmtTerm, Sort};
+use smt::terms::{AxiomSource, SmtTerm, Sort, TermHead};
 
 /// A group of a `count` or of a set, in some step.
+#[derive(Clone)]
 struct Group {
     /// The step, unless the group is static, and the key.
     identity: Vec<SmtTerm>,
@@ -40,9 +41,8 @@ impl StepTheory<'_> {
 
         let mut laws = Vec::new();
         for (part, &whole) in iproduct!(received, &expected) {
-            if let (Some(left), Some(right)) =
-                (self.group(part, &t, "X."), self.group(whole, &u, "Y."))
-                && left.classes == right.classes
+            let mut views = iproduct!(self.groups(part, &t, "X."), self.groups(whole, &u, "Y."));
+            if let Some((left, right)) = views.find(|(left, right)| left.classes == right.classes)
                 && part != whole
             {
                 let are_comparable =
@@ -84,39 +84,76 @@ impl StepTheory<'_> {
         ]
     }
 
-    /// Returns `None` unless a predicate counts or collects. Its variables start with `prefix`.
-    fn group(&self, aggregate: PredicateId, step: &SmtTerm, prefix: &str) -> Option<Group> {
+    /// Returns the ways to see a group, unless the predicate neither counts nor collects. The
+    /// variables start with `prefix`.
+    fn groups(&self, aggregate: PredicateId, step: &SmtTerm, prefix: &str) -> Vec<Group> {
         let PredicateKind::Aggregate(function, members) = self.rules[aggregate].kind else {
-            return None;
+            return Vec::new();
         };
         let row = self.rules.generic_atom(aggregate, prefix).arguments;
-        let (result, key) = row.split_last()?;
+        let Some((result, key)) = row.split_last() else { return Vec::new() };
         let size = match function {
             AggregateKind::Count => result.clone(),
             AggregateKind::Collection => overloaded("size", vec![result.clone()], Sort::Int),
-            _ => return None,
+            _ => return Vec::new(),
         };
-
-        // Two rules may list the same fields in different orders.
-        let classes = &self.rules[members].classes;
-        let fields =
-            Vec::from_iter((key.len()..classes.len()).sorted_by_key(|&column| classes[column]));
-        let mut member = self.rules.generic_atom(members, prefix).arguments;
-        for (index, &column) in fields.iter().enumerate() {
-            member[column] = SmtTerm::variable(format!("Element{index}_"), member[column].sort());
-        }
 
         let time = Vec::from_iter((!self.encoding.is_static(aggregate)).then(|| step.clone()));
         let holds = |predicate, row: &[SmtTerm]| {
             let copy = self.copy(Holds, predicate).unwrap_or(predicate);
             self.encoding.atom(copy, &[&time, row].concat())
         };
-        Some(Group {
+        let member = self.rules.generic_atom(members, prefix).arguments;
+        let group = |classes: &[ClassIndex], pack: &dyn Fn(Vec<SmtTerm>) -> Vec<SmtTerm>| Group {
             identity: [&time, key].concat(),
             has_result: holds(aggregate, &row),
-            size,
-            has_element: holds(members, &member),
-            classes: fields.into_iter().map(|column| classes[column]).collect(),
-        })
+            size: size.clone(),
+            has_element: holds(members, &[key, &pack(self.element_variables(classes))].concat()),
+            classes: classes.iter().copied().sorted().collect(),
+        };
+
+        let mut groups = vec![group(&self.rules[members].classes[key.len()..], &|fields| fields)];
+        if let [element] = &member[key.len()..]
+            && let Some(classes) = self.tuple_fields(members)
+        {
+            groups
+                .push(group(&classes, &|fields| vec![overloaded("tuple", fields, element.sort())]));
+        }
+        groups
+    }
+
+    /// Returns variables for the fields of an element. They are numbered in the order of their
+    /// classes, because two rules may list the same fields in different orders.
+    fn element_variables(&self, classes: &[ClassIndex]) -> Vec<SmtTerm> {
+        let order = Vec::from_iter((0..classes.len()).sorted_by_key(|&field| classes[field]));
+        let numbered = order.into_iter().enumerate().sorted_by_key(|&(_, field)| field);
+        let variable = |(number, field): (usize, usize)| {
+            let sort = self.rules.class_sorts[&classes[field]].clone();
+            SmtTerm::variable(format!("Element{number}_"), sort)
+        };
+        numbered.map(variable).collect()
+    }
+
+    /// If each clause of `members` writes a tuple of the same length into its last column, returns
+    /// the classes of the fields. The rows of fields are then as many as the elements, so that
+    /// `size({(X, Y) for …})` is `count<X; Y>`.
+    fn tuple_fields(&self, members: PredicateId) -> Option<Vec<ClassIndex>> {
+        // A rule that was not translated may add any elements.
+        if !self.rules[members].is_derived() {
+            return None;
+        }
+        let lengths = self.rules.clauses_of(members).map(|clause| {
+            let element = clause.head.arguments.last()?;
+            let TermHead::Function(function) = element.head() else { return None };
+            function.name.starts_with("tuple/").then_some(element.parts().len())
+        });
+        let lengths = Vec::from_iter(lengths);
+        plant_bug!(self.omitted, "only tuples", lengths = vec![lengths.into_iter().max()?]);
+        let arity = lengths.into_iter().all_equal_value().ok()??;
+
+        let inner = self.rules.compounds.get(self.rules[members].classes.last()?)?;
+        (0..arity)
+            .map(|index| inner.get(&ValuePart::TupleField { arity, index }).copied())
+            .collect()
     }
 }

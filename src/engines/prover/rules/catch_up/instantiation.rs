@@ -41,6 +41,8 @@ const SET_LAWS: &[&str] = &[
     "equal-sets",
     "quorums-intersect",
     "three-sets",
+    "unions-are-not",
+    "rows-are",
 ];
 
 /// Completes the laws of each obligation with the definitions, the assumptions and the axioms

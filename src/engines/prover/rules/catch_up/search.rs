@@ -19,7 +19,7 @@ use smt::instantiation::{PartialModel, PortfolioEntry, QueryResult, Stride};
 use std::sync::Arc;
 
 /// The cheap laws lead to few instances, so a round can afford to try many at once.
-pub(super) const STRIDE: Stride = Stride { window: 16, lookahead: 4 };
+pub(super) const STRIDE: Stride = Stride { window: 16, lookahead: 4, ..Stride::SHORT };
 
 fn needs(proof: &Refutations) -> impl Iterator<Item = ClaimId> {
     proof.iter().flat_map(|(_, refutation)| used_claims(refutation))

@@ -11,6 +11,7 @@ use crate::cubes::{Aspect, CubeTerms};
 use crate::encoding::{EncodedFacts, StepEncoding, anywhere, equal, insert_copy};
 use crate::induction::lemmas::HintStatus;
 use crate::induction::{Obligation, ShownFacts};
+use crate::meter::{Allowance, Metered as _};
 use crate::rations;
 use crate::system::Version;
 use crate::translate::{
@@ -105,7 +106,11 @@ impl Quiescence<'_, '_, '_> {
         let mut cases = Vec::from_iter(missing.into_iter().map(|clause| (clause, true)));
         for clause in extra {
             let (case, body) = self.difference(&query, facts, outcome, (clause, false));
-            if self.with_share(rations::FIRST_TRY, |proof| proof.induction.probe(case)) {
+            self.allow_guesses(rations::EXTRA_FACT_GUESSES);
+            let explains = std::mem::take(&mut self.induction.explains);
+            let holds = self.with_share(rations::FIRST_TRY, |proof| proof.induction.require(case));
+            self.induction.explains = explains;
+            if holds {
                 query.encoding.deny(body);
             } else {
                 cases.push((clause, false));
@@ -114,6 +119,7 @@ impl Quiescence<'_, '_, '_> {
         cases.into_iter().all(|rule| {
             let (case, body) = self.difference(&query, facts, outcome, rule);
             query.encoding.deny(body);
+            self.allow_guesses(rations::ALL);
             self.require_in_full(case)
         })
     }
@@ -146,14 +152,25 @@ impl Quiescence<'_, '_, '_> {
     }
 
     fn require_in_full(&mut self, obligation: Obligation) -> bool {
-        self.with_share(rations::ALL, |proof| proof.induction.require(obligation))
+        let route = self.induction.context.limits.route;
+        if self.order == Order::SettlingFirst {
+            return self.induction.require(obligation);
+        }
+        // Nothing can replace this obligation, so a query may have much of the work that is left.
+        let meter = &self.induction.prover.meter;
+        let mut allowance = Allowance { query: route, ..meter.allow(u64::MAX) };
+        if self.induction.context.limits.is_last && self.induction.prover.ledger.granted.is_empty()
+        {
+            allowance.query = route.max(rations::STUCK_QUERIES.of(meter.total_left()));
+        }
+        self.within(allowance, |proof| proof.induction.require(obligation))
     }
 
     /// Returns the query about a state at rest, after requiring and then assuming each lemma with
     /// `finally`.
     fn query_with_final_lemmas(&mut self) -> Option<Obligation> {
-        if self.at_rest.is_some() {
-            return self.at_rest.clone();
+        if self.induction.at_rest.is_some() {
+            return self.induction.at_rest.clone();
         }
         let mut query = self.with_share(rations::FIRST_TRY, Self::query_at_rest);
         let hints = self.rules.hints.iter().enumerate();
@@ -188,8 +205,10 @@ impl Quiescence<'_, '_, '_> {
             self.record_final_lemma(index, HintStatus::Conditional);
             query.encoding.deny(body);
         }
-        self.at_rest = Some(query);
-        self.at_rest.clone()
+        query.is_at_rest = true;
+        let compares_counts = self.depends_on_count();
+        self.induction.at_rest = Some(Obligation { compares_counts, ..query.clone() });
+        Some(query)
     }
 
     /// Notes the result for a lemma with `finally`. The route overrides other tries.

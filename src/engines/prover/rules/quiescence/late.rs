@@ -7,7 +7,7 @@
 
 use super::Quiescence;
 use super::measures::{Activity, MeasuredSet, Traffic};
-use crate::cubes::{Aspect, Cube, CubeTerms};
+use crate::cubes::{self, Aspect, Cube, CubeTerms};
 use crate::encoding::{EncodedFacts, PredicateCopy, StepEncoding, anywhere, equal, truth};
 use crate::induction::{Induction, Obligation};
 use crate::system::Version::{self, After, Before};
@@ -16,6 +16,8 @@ use crate::translate::{
     numbered_variables, precedes, predicate_of, propagate_emptiness,
 };
 use dedalus::plant_bug;
+use dedalus::program::cube::RankRule;
+use itertools::Itertools as _;
 use smt::terms::{SmtTerm, Sort};
 use std::collections::BTreeSet;
 
@@ -94,11 +96,15 @@ impl Quiescence<'_, '_, '_> {
 
         if let Some(consequence) = activity.consequence() {
             let happens = self.encode(&mut query.encoding, &consequence);
-            let is_large = self.exceeds_bound(&consequence)?;
+            let is_large = match &consequence {
+                Activity::Loses(set) if set.is_cursor => {
+                    self.is_past_bounds(&mut query.encoding, set)
+                }
+                _ => vec![self.exceeds_bound(&consequence)?],
+            };
             let title = format!("{}, and not forever", query.title);
-            obligations.push(
-                Obligation { title, ..query.clone() }.given(happens.clone()).given([is_large]),
-            );
+            obligations
+                .push(Obligation { title, ..query.clone() }.given(happens.clone()).given(is_large));
             query.encoding.deny(happens);
         }
         Some((obligations, query))
@@ -129,8 +135,7 @@ impl Quiescence<'_, '_, '_> {
             Activity::Loses(set) => (set, set.key_width),
             _ => return Some(truth(false)),
         };
-        let integers = self.rules.constants.iter().filter_map(|constant| constant.value.integer());
-        let bound = integers.map(i64::saturating_abs).max().unwrap_or(0).saturating_add(1);
+        let bound = self.constant_bound();
 
         let mut cases = Vec::new();
         for (column, value) in self.row_of(set, "X").into_iter().enumerate().skip(first_column) {
@@ -158,6 +163,41 @@ impl Quiescence<'_, '_, '_> {
             cases.push(value.less(SmtTerm::integer(-bound)));
         }
         Some(ClauseLiteral::Test(SmtTerm::any(cases)))
+    }
+
+    /// Returns a number that is further from 0 than the program's integers.
+    fn constant_bound(&self) -> i64 {
+        let integers = self.rules.constants.iter().filter_map(|constant| constant.value.integer());
+        integers.map(i64::saturating_abs).max().unwrap_or(0).saturating_add(1)
+    }
+
+    /// Returns the body that a [cursor](super::measures) is above all its bounds.
+    fn is_past_bounds(&self, encoding: &mut StepEncoding, set: &MeasuredSet) -> ClauseBody {
+        let RankRule { columns, body, .. } = &set.rules[0];
+        let classes = cubes::variable_columns(body, self.rules).unwrap_or_default();
+        let (class, _) = classes[&columns[set.key_width]];
+        let cursor = self.row_of(set, "X").remove(set.key_width);
+        let margin = self.constant_bound();
+
+        let mut is_past = vec![ClauseLiteral::Test(SmtTerm::integer(margin).less(cursor.clone()))];
+        for (&(aspect, predicate), copies) in &self.system.tables {
+            let is_constant = match aspect {
+                Aspect::Plain => encoding.is_static(predicate),
+                Aspect::Kept => self.late.settled.contains(&predicate),
+                _ => false,
+            };
+            plant_bug!(self.omitted, "constant bounds", is_constant = aspect == Aspect::Kept);
+            if !is_constant || self.rules[predicate].relation.is_none() {
+                continue;
+            }
+            let row = self.rules.generic_atom(predicate, "Y.").arguments;
+            for column in self.rules[predicate].classes.iter().positions(|&other| other == class) {
+                let is_within = cursor.clone().at_most(row[column].clone().plus(margin));
+                let body = vec![encoding.has(copies[Before], &row), ClauseLiteral::Test(is_within)];
+                is_past.push(!encoding.project("is-bounded", body, std::slice::from_ref(&cursor)));
+            }
+        }
+        is_past
     }
 
     /// Updates the predicates that have ended, drained or settled, as far as the form of the rules

@@ -9,6 +9,11 @@
 //! S is a table, its keys, the keys that have some symbol, or a `rank` of the program. To say that
 //! a value rises, we let a row stand for all rows with the same key and a smaller value as well.
 //! Such a set is infinite, so even if it shrinks, its values need the side condition.
+//!
+//! A *cursor* is such a value that only rises, and only while it is at most a constant above some
+//! value of the instance, or of a table that has settled. These have finitely many values, so an
+//! integer bound stops it. A symbol would not, but then the cursor exceeds 64 bits, and proofs
+//! leave out such runs. `check` does not, so only `prove` has cursors.
 
 use super::Quiescence;
 use crate::cubes::{self, Aspect, Cube, Operand};
@@ -36,6 +41,8 @@ pub(super) struct MeasuredSet {
     pub is_whole: bool,
     /// Whether it is a `rank` of the program, with all columns as its key.
     pub is_written: bool,
+    /// Whether its value is a counter, which is bounded by what the instance gives.
+    pub is_cursor: bool,
 }
 
 /// The messages or timers of a predicate, perhaps only those with a symbol in some column.
@@ -119,6 +126,7 @@ impl Quiescence<'_, '_, '_> {
         for set in self.ranks().into_iter().chain(tables).chain(self.counts()).map(Rc::new) {
             measures.extend([Activity::Loses(set.clone()), Activity::Gains(set)]);
         }
+        measures.extend(self.cursors().map(Rc::new).map(Activity::Gains));
         measures
     }
 
@@ -155,6 +163,7 @@ impl Quiescence<'_, '_, '_> {
                 table: None,
                 is_whole: false,
                 is_written: true,
+                is_cursor: false,
             };
             sets.push(set.clone());
 
@@ -211,6 +220,24 @@ impl Quiescence<'_, '_, '_> {
         sets
     }
 
+    /// Iterates over the numbers in tables that could rise up to a bound.
+    fn cursors(&self) -> impl Iterator<Item = MeasuredSet> {
+        let tables = self.stored().into_iter().flat_map(|predicate| self.sets_of_table(predicate));
+        let is_rising_number = |set: &MeasuredSet| {
+            let RankRule { columns, body, .. } = &set.rules[0];
+            let (&[column], Some(table)) = (&columns[set.key_width..], set.table) else {
+                return false;
+            };
+            let class = self.rules[table].classes[column];
+            let mut constants = self.rules.constants.iter().filter(|it| it.class == class);
+            set.is_descending
+                && self.rules.numbers.contains(&class)
+                && constants.all(|constant| constant.value.integer().is_some())
+                && !self.may_be_compound(body, column)
+        };
+        tables.filter(is_rising_number).map(|set| MeasuredSet { is_cursor: true, ..set })
+    }
+
     /// Returns the views whose last column is a count, with that as their value.
     fn counts(&self) -> Vec<MeasuredSet> {
         let is_count = |&read: &PredicateId| {
@@ -241,6 +268,7 @@ impl Quiescence<'_, '_, '_> {
             table: Some(predicate),
             is_whole: false,
             is_written: false,
+            is_cursor: false,
         }
     }
 

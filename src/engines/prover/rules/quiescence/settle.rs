@@ -26,6 +26,8 @@ enum Round {
     Ending,
     /// All that are about whole predicates.
     Coarse,
+    /// That a cursor rises up to a bound, if that stops a simulated late step.
+    Cursors,
     /// The others, if they stop something that a simulated late step does.
     Fine,
     /// All, even if the simulation says that they are useless.
@@ -120,7 +122,8 @@ impl Quiescence<'_, '_, '_> {
             // This round also runs once the state has settled, since it simplifies the state at
             // rest.
             while self.try_round(&mut search, Round::Ending) {}
-            let further = [Round::Coarse, Round::Fine, Round::Guessing, Round::Rest];
+            let further =
+                [Round::Coarse, Round::Cursors, Round::Fine, Round::Guessing, Round::Rest];
             if self.unsettled().is_empty()
                 || !further.into_iter().any(|round| self.try_round(&mut search, round))
             {
@@ -176,7 +179,12 @@ impl Quiescence<'_, '_, '_> {
 
     fn is_promising(&self, search: &MeasureSearch, index: usize, round: Round) -> bool {
         let measure = &search.measures[index];
-        if search.chosen.contains(&index) || self.is_redundant(measure) {
+        let is_cursor = matches!(measure, Activity::Gains(set) if set.is_cursor);
+        let is_for_check = self.induction.context.limits.route == 0;
+        if search.chosen.contains(&index)
+            || self.is_redundant(measure)
+            || (is_cursor && is_for_check)
+        {
             return false;
         }
         let is_useful = || search.steps.iter().any(|step| self.is_stopped_by(measure, step));
@@ -184,6 +192,7 @@ impl Quiescence<'_, '_, '_> {
             Round::Written => measure.is_written(),
             Round::Ending => measure.is_coarse() && subject(measure).is_none(),
             Round::Coarse => measure.is_coarse(),
+            Round::Cursors => is_cursor && is_useful(),
             Round::Fine => !measure.is_coarse() && is_useful(),
             Round::Guessing => measure.is_coarse() || is_useful(),
             Round::Rest => true,

@@ -127,6 +127,9 @@ impl InstantiationRound<'_> {
         binding: &Binding,
         world: World,
     ) -> Option<i64> {
+        if let Some(&(_, value)) = self.witnesses.iter().find(|&&(skolem, _)| skolem == term) {
+            return Some(value);
+        }
         // A constant, such as the name of a node, has its value whether or not it is noted.
         if self.table.arena.parts(term).is_empty() && !self.table.arena.is_predicate(function) {
             return Some(self.model_value(term));

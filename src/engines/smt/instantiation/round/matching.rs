@@ -147,10 +147,17 @@ impl InstantiationRound<'_> {
         if !asks_for_causes && self.noted_value(conclusion, binding) == Some(TRUE) {
             return;
         }
-        if self.noted_value(premise, binding) == Some(FALSE) {
+        let premise_value = self.noted_value(premise, binding);
+        if premise_value == Some(FALSE) {
             self.ask_about_blocker(premise, binding);
             return;
         }
+        // An instance that contradicts the noted facts adds no new ones, so it need not wait.
+        let is_conflict = cost > 0
+            && self.stride.reuses_witnesses
+            && premise_value == Some(TRUE)
+            && self.noted_value(conclusion, binding) == Some(FALSE);
+        let cost = if is_conflict { 0 } else { cost };
 
         let instance = self.table.instantiate(axiom, &terms);
         if self.table.instances[instance].scheduled_in != Some(self.number) {

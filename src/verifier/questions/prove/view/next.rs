@@ -1,12 +1,13 @@
 //! What to try after `prove`, above all if it has found neither a proof nor a counterexample.
 
-use super::failed_proofs;
+use super::failures::{FailedProof, failed_proofs};
 use crate::prove::proof::ProveCase;
 use crate::view;
 use dedalus::aggregate::AggregateFunction;
 use dedalus::program::{HeadTerm, Property, PropertyKind, Relation, Rule, Spelling};
 use dedalus::source::Span;
-use prover::{CandidateCounterexample, HintStatus, Remark, Remedy};
+use itertools::Itertools as _;
+use prover::{CandidateCounterexample, Remark, Remedy};
 use verify::{Goal, GoalStatus, Verdict};
 
 const FALSE_LEMMA: &str = "if this run is legitimate, weaken the false lemma until it allows its \
@@ -25,8 +26,8 @@ pub(crate) fn steps(proof: &ProveCase<'_>) -> Vec<String> {
     if proof.is_proved() {
         steps.extend(view::unvaried::advice(proof.program));
     }
-    if proof.found.false_lemma.is_some() {
-        steps.push(FALSE_LEMMA.to_string());
+    if !proof.found.false_lemmas.is_empty() {
+        steps.extend(advice_on_failures(proof));
     }
     if proof.verdict() == Verdict::Inconclusive {
         steps.extend(steps_toward_proof(proof));
@@ -97,27 +98,11 @@ fn steps_toward_proof(proof: &ProveCase<'_>) -> Vec<String> {
     }
 
     steps.extend(advice_on_outcome(proof));
-    let is_undecided = |status| matches!(status, Some(&HintStatus::Unknown(_)));
-    let failed = failed_proofs(proof);
-    let with_counterexample = failed.iter().find(|(_, story)| !story.lines.is_empty());
-    let of_hints = proof.hints().filter(|&(_, status)| is_undecided(status)).map(|(span, _)| span);
-    let of_lemmas = proof.stories().filter_map(|(goal, story)| {
-        let property = &program.properties[goal.property()?];
-        let is_left = story.obligation.is_some() && story.lines.is_empty();
-        (property.is_lemma() && is_left).then_some(property.span)
-    });
-    if let Some(span) = of_hints.chain(of_lemmas).next() {
-        steps.push(format!(
-            "the solver could not decide the lemma at {}, so state what it follows from in a lemma \
-             before it, or allow more work with `--effort`; if it needs an induction, which the \
-             prover does only on a recursive view, put that atom first",
-            proof.sources.file_and_line(span)
-        ));
-    } else if proof.hints().any(|(_, status)| matches!(status, Some(HintStatus::False(_)))) {
-        steps.push(FALSE_LEMMA.to_string());
-    } else if let Some((_, story)) = with_counterexample.or(failed.first()) {
-        steps.extend(advice_on_timers(proof, story));
-        steps.push(advice_on_story(story));
+    steps.extend(advice_on_failures(proof));
+    if !proof.drafted_lemmas().is_empty() {
+        let step = "`--save-lemmas FILE` writes the drafted lemmas to a new file, to which you can \
+            add your own";
+        steps.push(step.to_string());
     }
     if let Some(effort) = proof.found.exhausted_effort {
         steps.push(format!("to let the prover try longer, pass `--effort {}`", 4.0 * effort));
@@ -130,6 +115,28 @@ fn steps_toward_proof(proof: &ProveCase<'_>) -> Vec<String> {
         steps.push(step.to_string());
     }
     steps
+}
+
+/// Returns one piece of advice for each kind of failure.
+fn advice_on_failures(proof: &ProveCase<'_>) -> Vec<String> {
+    let mut steps = Vec::new();
+    if proof.hints().any(|(_, status)| status.is_some_and(|it| it.violation().is_some())) {
+        steps.push(FALSE_LEMMA.to_string());
+    }
+    for FailedProof { name, is_of_lemma, story } in failed_proofs(proof) {
+        let has_no_state = story.is_undecided() || story.lines.is_empty();
+        let is_stuck = has_no_state && !story.remarks.contains(&Remark::UnfinishedDerivation);
+        if is_of_lemma && is_stuck && story.obligation.is_some() {
+            steps.push(format!(
+                "the solver could not decide {name}, so state what it follows from in a lemma \
+                 before it, or allow more work with `--effort`"
+            ));
+        } else {
+            steps.extend(advice_on_timers(proof, &story));
+            steps.push(advice_on_story(&story));
+        }
+    }
+    steps.into_iter().unique().collect()
 }
 
 /// If confluence is open, says how to state the outcome of a relation that lacks one.
@@ -171,10 +178,10 @@ fn advice_on_story(story: &CandidateCounterexample) -> String {
     let text = if story.is_reached == Some(true) {
         "if both results can occur and last, change the rules so that they agree; otherwise, say \
          in lemmas what the nodes store once all messages have arrived"
-    } else if story.remarks.contains(&Remark::CutRecursion) {
-        "the solver gave up, so this state may have facts of a recursive view that cannot be \
-         derived; if so, rule them out in an earlier lemma whose first atom is that view, which is \
-         then proved by induction; if not, rule out the state with `lemma never`"
+    } else if story.remarks.contains(&Remark::UnfinishedDerivation) {
+        "the solver was following the derivations of a recursive view, which takes an induction; \
+         say what holds of its facts in a lemma whose first atom is that view, before the lemmas \
+         that need it"
     } else if story.remedy == Remedy::Rank {
         "if such steps cannot go on forever, name a view that they shrink and that no other step \
          grows, as in `rank owed(C) :- kept dirty(#C);`, or else rule out this state with \
@@ -184,13 +191,15 @@ fn advice_on_story(story: &CandidateCounterexample) -> String {
             "`lemma never {lemma};` would exclude this state, but it is only a guess from \
              simulation; if it looks right, add it to see what its proof needs"
         )
-    } else if story.remedy == Remedy::LemmaAtRest && story.lines.is_empty() {
-        "the solver has no state to show, so divide the argument at rest into steps with \
+    } else if story.remedy == Remedy::LemmaAtRest
+        && (story.lines.is_empty() || story.is_undecided())
+    {
+        "the solver has no counterexample to show, so divide the argument at rest into steps with \
          `lemma finally never …`, or allow more work with `--effort`"
     } else if story.remedy == Remedy::LemmaAtRest {
         "if no run comes to rest in this state, say why with `lemma never`: where its facts come \
          from, or which message or timer is pending while one is missing"
-    } else if story.lines.is_empty() {
+    } else if story.lines.is_empty() || story.is_undecided() {
         "the solver has no counterexample to show, so try `check` on a larger network, or split \
          your argument into lemmas (`lemma never …`)"
     } else if story.obligation.is_some() {

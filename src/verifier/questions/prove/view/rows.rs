@@ -1,6 +1,7 @@
 //! The rows of the answer of `prove`: what the proofs rest on, the status of each goal, and the
 //! instances that were searched for a counterexample.
 
+use super::failures::as_lemma;
 use crate::check::view::{named_violations, outcome_rows};
 use crate::prove::proof::{ProveCase, covered_faults};
 use crate::view::{self, AnswerRows, MAX_GOALS, MAX_NAMES, labeled, scope};
@@ -15,6 +16,8 @@ use verify::problem::Goals;
 use verify::restriction::{self, Restriction};
 use verify::{Goal, GoalStatus, Problem, Verdict};
 
+const PROVED: &str = "proved";
+
 /// Returns all rows. Those that repeat the headline, or are only about the keys of tables, are
 /// details.
 pub(super) fn rows(proof: &ProveCase<'_>) -> AnswerRows {
@@ -24,6 +27,8 @@ pub(super) fn rows(proof: &ProveCase<'_>) -> AnswerRows {
         || proof.proofs().any(|(goal, _)| !view::is_implicit_key(proof.program, goal));
     rows.add(has_proof, basis_rows(proof));
     add_goal_rows(proof, &mut rows);
+    let drafted = proof.drafted_lemmas().iter().map(|lemma| Text::from(format!("lemma {lemma};")));
+    rows.add(true, labeled("drafted", drafted));
 
     let case = proof.case();
     let is_refuted_elsewhere = case.instance.is_some();
@@ -127,11 +132,16 @@ fn add_goal_rows(proof: &ProveCase<'_>, rows: &mut AnswerRows) {
     let default_goals = Problem::new(program, proof.analysis).for_any_inputs().goals;
     for (index, property) in program.properties.iter().enumerate() {
         let status = describe_status(proof, Goal::Property(index), &default_goals);
-        rows.add(is_news(proof, index), [view::property(program, property, status)]);
+        if !property.is_lemma() {
+            rows.add(is_news(proof, index), [view::property(program, property, status)]);
+        } else if status != PROVED {
+            let text = Text::place(proof.sources, property.span).and(format!(": {status}"));
+            rows.add(is_news(proof, index), [LabeledRow::new("lemma", text)]);
+        }
     }
 
     let is_refuted = proof.found.answer().verdict.is_negative();
-    rows.add(!is_refuted, hint_rows(proof));
+    rows.add(!is_refuted, written_lemma_rows(proof));
 
     if default_goals.outcome && !default_goals.properties.is_empty() {
         let is_in_headline = matches!(proof.verdict(), Verdict::Confluent | Verdict::Diffluent);
@@ -159,11 +169,15 @@ fn is_news(proof: &ProveCase<'_>, index: usize) -> bool {
     }
 }
 
-/// Returns the rows for the lemmas that only proofs read. There can be dozens, so only one that has
-/// failed gets a row of its own.
-fn hint_rows(proof: &ProveCase<'_>) -> Vec<LabeledRow> {
+/// Counts all lemmas, and returns a row for each that only proofs read and that has failed.
+fn written_lemma_rows(proof: &ProveCase<'_>) -> Vec<LabeledRow> {
+    let goals = proof.found.own_answer.goals.iter();
+    let goals = Vec::from_iter(goals.filter(|&goal| as_lemma(proof, goal).is_some()));
+    let is_proved = |goal: &&Goal| matches!(proof.goal_status(**goal), GoalStatus::Holds(_));
+
     let mut rows = Vec::new();
-    let [mut proved, mut conditional, mut unchecked] = [0; 3];
+    let mut proved = goals.iter().filter(is_proved).count();
+    let [mut conditional, mut unchecked] = [0; 2];
     for (hint, finding) in proof.weakest_parts() {
         let mut add_row = |status| {
             rows.push(LabeledRow::new("lemma", Text::place(proof.sources, hint.span).and(status)));
@@ -177,12 +191,12 @@ fn hint_rows(proof: &ProveCase<'_>) -> Vec<LabeledRow> {
                 add_row(": not shown at rest, and not used");
             }
             Some(HintStatus::NotInductive(_)) => add_row(": not inductive, and not used"),
-            Some(HintStatus::Unknown(_)) => add_row(": not proved, and not used"),
+            Some(HintStatus::Unknown(_)) => add_row(": not decided, and not used"),
         }
     }
 
-    let count = proof.hints().count();
-    if rows.len() < count {
+    let count = proof.hints().count() + goals.len();
+    if proved + conditional + unchecked > 0 {
         let mut proved = format!("{proved} of {count} proved");
         for (number, status) in
             [(conditional, "shown if the rest holds"), (unchecked, "not checked")]
@@ -215,9 +229,10 @@ fn describe_status(proof: &ProveCase<'_>, goal: Goal, default_goals: &Goals) -> 
         GoalStatus::NotAsked => "assumed",
         GoalStatus::Holds(HoldsBy::Explored) if has_valuation => "holds for the values below",
         GoalStatus::Holds(HoldsBy::Explored) => "holds on the program's own network",
-        GoalStatus::Holds(_) => "proved",
+        GoalStatus::Holds(_) => PROVED,
         GoalStatus::Fails | GoalStatus::FailsFor(_) if goal == Goal::Outcome => "diffluent",
         GoalStatus::Fails | GoalStatus::FailsFor(_) => "violated",
+        GoalStatus::Open if proof.is_conditional(goal) => "not proved; it follows from the lemmas",
         GoalStatus::Open => match proof.found.own_answer.goal_status(goal) {
             GoalStatus::Holds(_) if has_valuation => "not proved; it holds for the values below",
             GoalStatus::Holds(_) => "not proved; it holds on the program's own network",
