@@ -111,7 +111,9 @@ impl Induction<'_, '_> {
                 ..PortfolioEntry::only(axioms.clone())
             },
         ];
-        if self.looks_nearby() {
+        // Once a lemma has had to be split into cases, the two above are probably not enough.
+        let has_split = !self.outline.split.is_empty() && !self.has_large_queries();
+        if self.looks_nearby() || has_split {
             let few = Vec::from_iter(axioms.iter().filter(|it| !is_far_invariant(it)).cloned());
             let has_few = few.len() < axioms.len();
             let frugal = |axioms| PortfolioEntry { axioms, share: 2, stride: Stride::FRUGAL };

@@ -119,7 +119,7 @@ impl InstanceGenerator {
     }
 
     /// Returns an instance with the inputs of a model, as far as the assumptions allow them.
-    pub(crate) fn from_model(
+    pub(crate) fn like_model(
         &self,
         model: &NumericFacts,
         random: &mut ChaCha8Rng,

@@ -184,7 +184,7 @@ impl<'p> StateSamples<'p> {
     /// Adds runs on the inputs of a model of the solver. These refute the guesses that are true
     /// only because no instance so far had such inputs.
     pub(crate) fn add_runs_like(&mut self, model: &NumericFacts, meter: &mut Meter) {
-        let Some(instance) = self.generator.from_model(model, &mut self.random) else { return };
+        let Some(instance) = self.generator.like_model(model, &mut self.random) else { return };
         meter.spend(WORK_PER_RUN);
         if !self.known.insert(FxBuildHasher.hash_one(self.generator.text(&instance))) {
             return;
