@@ -8,32 +8,37 @@
 //! |---|---|
 //! | [`runs`] | lemmas about whole runs, from templates |
 //! | [`routine`], [`clocks`], [`provenance`], [`monotonicity`] | invariants, from templates |
+//! | [`sequences`] | the laws of static views that count their steps |
+//! | [`draft`] | an invariant that excludes the damaged states which end badly |
 //! | [`generalize`] | an invariant that excludes a counterexample |
 //! | [`two_runs`] | claims on the way to confluence |
 //! | [`samples`] | nothing, but its simulated runs discard false guesses |
 
 mod clocks;
+mod draft;
 mod generalize;
 mod monotonicity;
 mod provenance;
 mod routine;
 mod runs;
 mod samples;
+mod sequences;
 mod two_runs;
 
 pub(crate) use generalize::{BadState, CubeRequest, PresumedState, cost_of_cube, is_routine};
 pub(crate) use runs::lemmas_about_runs;
-pub(crate) use samples::{SampledRuns, SampledStep, StateSamples, StateScope};
+pub(crate) use samples::{SampledRuns, SampledStep, StateIndex, StateSamples, StateScope};
 pub use samples::{SimulatedViolation, refute_hints};
 pub(crate) use two_runs::{hypotheses, key_claims, single_send_claims};
 
 use crate::claims::ConfluenceClaim::{self, Ever, Sequence, Table, Unique};
 use crate::claims::{Direction, TableClaim};
 use crate::context::Context;
-use crate::cubes::Cube;
+use crate::cubes::{Cube, RelationAspect};
 use crate::meter::Meter;
 use crate::translate::{Predicate, PredicateId, PredicateSet, predicate_of};
 use dedalus::program::Feature;
+use draft::Draft;
 use generalize::{Generalizer, Shapes};
 use provenance::missing_effect;
 use routine::Templates;
@@ -58,6 +63,7 @@ pub(crate) struct Guesser<'p> {
     context: &'p Context<'p>,
     /// The routine invariants, once they have been asked for.
     pub routine: Option<Rc<[Cube]>>,
+    draft: Option<Draft>,
     states: Option<StateSamples<'p>>,
     shapes: Shapes,
     steps: Option<Vec<Rc<SampledStep>>>,
@@ -69,6 +75,7 @@ impl<'p> Guesser<'p> {
         Guesser {
             context,
             routine: None,
+            draft: None,
             states: None,
             shapes: Shapes::default(),
             steps: None,
@@ -86,7 +93,7 @@ impl<'p> Guesser<'p> {
         }
         let Context { program, rules, .. } = self.context;
         let keyed_tables = self.keyed_tables();
-        let mut templates = Templates::new(rules, self.samples(meter));
+        let mut templates = Templates::new(rules, &self.samples(meter).index);
         templates.add_all();
         if program
             .properties
@@ -114,7 +121,7 @@ impl<'p> Guesser<'p> {
         }
         let Context { program, rules, .. } = self.context;
         let keyed_tables = self.keyed_tables();
-        let mut templates = Templates::new(rules, self.samples(meter));
+        let mut templates = Templates::new(rules, &self.samples(meter).index);
         let inputs = program.may_rules().map(|rule| predicate_of(rule.relation)).collect();
         templates.add_provenance(events, &inputs);
         if has_prophecy {
@@ -158,10 +165,45 @@ impl<'p> Guesser<'p> {
         samples.fill(meter);
         samples.add_runs_like(&request.states.first()?.facts, meter);
 
-        let mut generalizer = Generalizer::new(self.context, samples, request);
-        let found = generalizer.cheapest_cube(&mut self.shapes);
+        self.shapes.forget_unmatched(|_| true);
+        let mut generalizer = Generalizer::new(self.context, &samples.index, request);
+        generalizer.further = self.draft.as_ref().map(|draft| &draft.reachable);
+        let found = generalizer.cheapest_cubes(&mut self.shapes).pop();
         meter.spend(generalizer.work());
-        found
+        found.map(|it| (it.cube, it.state))
+    }
+
+    /// Returns the laws of the static views that count their steps, in the order of their proofs.
+    pub(crate) fn sequence_laws(&mut self, meter: &mut Meter) -> Vec<Cube> {
+        if !self.context.uses(Mechanism::StateTemplates) {
+            return Vec::new();
+        }
+        let mut templates = Templates::new(&self.context.rules, &self.samples(meter).index);
+        templates.add_sequence_laws();
+        templates.found
+    }
+
+    /// Returns cubes that probably prove the goals at rest and the `stated` cubes, and that read
+    /// only these tables. The first call drafts them.
+    pub(crate) fn draft(
+        &mut self,
+        tables: Vec<RelationAspect>,
+        stated: Vec<Cube>,
+        meter: &mut Meter,
+    ) -> Vec<Cube> {
+        if self.draft.is_none() {
+            let routine = self.routine_invariants(meter);
+            let mut draft = draft::draft(self.context, tables, stated, &routine, meter);
+            let samples = self.samples(meter);
+            draft.lemmas.retain(|cube| !samples.index.has_match(cube));
+            self.draft = Some(draft);
+        }
+        self.drafted().to_vec()
+    }
+
+    /// Returns the cubes of the [draft](Self::draft), if there is one.
+    pub(crate) fn drafted(&self) -> &[Cube] {
+        self.draft.as_ref().map_or(&[], |draft| &draft.lemmas)
     }
 
     /// Returns steps of simulated runs.

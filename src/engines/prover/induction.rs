@@ -69,10 +69,11 @@ use crate::guess::{PresumedState, Vocabulary};
 use crate::meter::{Meter, Metered};
 use crate::rule::{Prover, Query};
 use crate::system::{self, StateCopies, SymbolicSystem, Version};
-use crate::translate::{ClausalProgram, ClauseLiteral, PredicateSet};
+use crate::translate::{ClausalProgram, ClauseLiteral, NormalClause, PredicateSet, TimeDomain};
 use classifier::proof_rule::ProofRule;
 use dedalus::program::HintKind;
 use semantics::mechanism::Mechanism;
+use smt::instantiation::WarmStart;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
@@ -199,6 +200,8 @@ pub(crate) struct Induction<'i, 'p> {
     /// The parts that the search takes for granted, unless it is asked for one of them.
     granted: BTreeSet<ProofPart>,
     presumed_reachable: Vec<PresumedState>,
+    /// Where the latest query about each obligation has got to, by its title.
+    warm_starts: BTreeMap<String, WarmStart>,
 }
 
 impl Metered for Induction<'_, '_> {
@@ -229,7 +232,7 @@ pub(crate) fn outlined_queries(
         return None;
     }
 
-    let mut induction = Induction::start(prover, Some(claim))?;
+    let mut induction = Induction::start_with(prover, Some(claim), outline.has_spare_views)?;
     let cubes_fit = outline.cubes.values().all(|cube| induction.system.can_express(cube));
     if !cubes_fit || !outline.is_well_formed() {
         return None;
@@ -279,6 +282,19 @@ fn tables_for(ledger: &Ledger<'_>, claim: Option<ClaimId>) -> Vec<RelationAspect
     tables.into_iter().collect()
 }
 
+/// Returns the views that nothing reads, and that a system with some tables lacks. The user may
+/// have written them as terms for lemmas.
+fn spare_views(context: &Context<'_>, tables: &[RelationAspect]) -> Vec<RelationAspect> {
+    let Context { rules, structure, .. } = context;
+    let mut used = rules.global_cone(tables.iter().map(|&(_, predicate)| predicate));
+    used.extend(rules.clauses.iter().flat_map(NormalClause::body_predicates));
+    let views = rules.predicates_where(|it| {
+        it.relation.is_some() && it.is_derived() && !it.is_event && it.time != TimeDomain::Global
+    });
+    let spare = views.filter(|view| !used.contains(view) && rules[*view].arrival.is_none());
+    spare.filter(|&it| system::can_describe(rules, structure, it)).map(|it| (Kept, it)).collect()
+}
+
 /// Returns the cube `latest r(X), notin kept r(X)` for each relation r that a snapshot may read in
 /// the latest step, apart from events.
 fn transient_observations(system: &SymbolicSystem, rules: &ClausalProgram) -> Vec<Cube> {
@@ -302,9 +318,21 @@ impl<'i, 'p> Induction<'i, 'p> {
     /// program, the keys of its tables, the guess that what observers see outlasts its step, and
     /// all that earlier proofs have found.
     pub(crate) fn start(prover: &'i mut Prover<'p>, claim: Option<ClaimId>) -> Option<Self> {
+        let Context { program, limits, .. } = prover.context;
+        Self::start_with(prover, claim, limits.guesses && !program.outcomes.is_empty())
+    }
+
+    fn start_with(
+        prover: &'i mut Prover<'p>,
+        claim: Option<ClaimId>,
+        wants_spare_views: bool,
+    ) -> Option<Self> {
         let Context { program, rules, .. } = prover.context;
         let ledger = &prover.ledger;
-        let tables = tables_for(ledger, claim);
+        let mut tables = tables_for(ledger, claim);
+        let spare =
+            if wants_spare_views { spare_views(prover.context, &tables) } else { Vec::new() };
+        tables.extend(&spare);
         let progress = match ledger.progress.get(&tables) {
             Some(progress) => progress.clone(),
             None => {
@@ -328,6 +356,7 @@ impl<'i, 'p> Induction<'i, 'p> {
         let granted = ledger.granted.clone();
 
         let mut induction = Induction::new(prover, tables, progress);
+        induction.outline.has_spare_views = !spare.is_empty();
         for cube in seeds {
             induction.assume(cube);
         }
@@ -351,7 +380,10 @@ impl<'i, 'p> Induction<'i, 'p> {
             || prover.meter.allowance.must_explain
             || prover.context.has_route();
         let context = prover.context;
-        let is_on_route = context.has_route() && context.limits.route > 0;
+        // Routine guesses alone rarely prove an outcome, so without lemmas they are the last try.
+        let is_on_route = context.has_route()
+            && context.limits.route > 0
+            && (context.limits.is_last || !context.rules.hints.is_empty());
         Induction {
             context,
             prover,
@@ -377,6 +409,7 @@ impl<'i, 'p> Induction<'i, 'p> {
             unfinished: None,
             granted: BTreeSet::new(),
             presumed_reachable: Vec::new(),
+            warm_starts: BTreeMap::new(),
         }
     }
 
@@ -533,6 +566,7 @@ impl<'i, 'p> Induction<'i, 'p> {
             }
             self.required.push(obligation);
         } else {
+            self.warm_starts.remove(&obligation.title);
             self.required.push(obligation);
             if self.establish(part) {
                 self.outline.parts.insert(part);

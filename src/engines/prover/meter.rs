@@ -6,7 +6,8 @@
 use crate::rations::{MAX_COST_FOR_GOAL, ProofLimits, SIDE_TASK, SMALL_MODEL, Share};
 use semantics::budget::Budget;
 use smt::instantiation::{
-    PortfolioEntry, QueryLimits, QueryResult, Refutation, SmallModel, Stride, refute, small_model,
+    PortfolioEntry, QueryLimits, QueryResult, Refutation, SmallModel, Stride, WarmStart, refute,
+    small_model,
 };
 use smt::terms::{Axiom, FunctionSymbol};
 use std::collections::BTreeSet;
@@ -175,8 +176,18 @@ impl Meter {
         portfolio: Vec<PortfolioEntry>,
         effort: QueryLimits,
     ) -> QueryResult {
+        self.refute_from(None, portfolio, effort)
+    }
+
+    /// Like [`Self::refute`], perhaps with the instances of an earlier query.
+    pub(crate) fn refute_from(
+        &mut self,
+        warm_start: Option<&mut WarmStart>,
+        portfolio: Vec<PortfolioEntry>,
+        effort: QueryLimits,
+    ) -> QueryResult {
         let effort = QueryLimits { work: effort.work.min(self.work_left()), ..effort };
-        let (result, work) = refute(portfolio, effort, &self.budget);
+        let (result, work) = refute(portfolio, warm_start, effort, &self.budget);
         self.queries += 1;
         self.spend(work);
         result

@@ -285,6 +285,12 @@ shares! {
 
     // Of the work that is left for the route.
 
+    /// The guesses from the solver's counterexamples alone, before there is a draft.
+    BEFORE_DRAFT = 1 / 6,
+    /// The draft of an invariant from damaged states.
+    DRAFT = 1 / 2,
+    /// The part of that in which it samples reachable states.
+    DRAFT_SAMPLES = 1 / 8,
     /// The guesses that may repair the lemmas which have failed, for all of them together.
     REPAIR_GUESSES = 1 / 2,
     /// The queries on which the solver has given up, if nothing else has failed.

@@ -38,10 +38,12 @@ mod refutation;
 mod round;
 mod small;
 mod table;
+mod warm_start;
 
 pub use refutation::{Refutation, axiom_definitions};
 pub use round::{ModelFact, PartialModel};
 pub use small::{SmallModel, small_model};
+pub use warm_start::WarmStart;
 
 use crate::answer::Satisfiability;
 use crate::ground::GroundSolver;
@@ -109,7 +111,7 @@ impl Stride {
         Stride { window: 2, lookahead: 2, batch: 32, horizon: u32::MAX, reuses_witnesses: false };
     /// Selects only what the current model needs. Each idle instance slows down all later rounds.
     pub const FRUGAL: Stride =
-        Stride { lookahead: 0, batch: 0, reuses_witnesses: true, ..Self::SHORT };
+        Stride { window: 8, lookahead: 0, batch: 8, reuses_witnesses: true, ..Self::SHORT };
     /// Tries all instances, so that an endless supply of cheap ones cannot starve the others.
     pub const BREADTH_FIRST: Stride = Stride { window: u32::MAX, ..Self::SHORT };
 }
@@ -135,70 +137,68 @@ pub enum QueryResult {
 /// Tries to refute some axioms, and returns the result together with the work that it took.
 ///
 /// A subset of the axioms is often quicker to refute, so `portfolio` has several subsets, of which
-/// the last must contain all axioms. They take turns.
+/// the last must contain all axioms. They take turns. With a `warm_start`, the first of them begins
+/// with its instances, and leaves its own there.
 pub fn refute(
     portfolio: Vec<PortfolioEntry>,
+    mut warm_start: Option<&mut WarmStart>,
     limits: QueryLimits,
     budget: &Budget,
 ) -> (QueryResult, u64) {
     let mut contenders = Vec::new();
-    for (rank, PortfolioEntry { axioms, share, stride }) in (0..).zip(portfolio) {
-        contenders.push(Contender {
-            axioms,
-            share,
-            stride,
-            start_time: rank * HEAD_START,
-            attempt: None,
-        });
+    for (rank, entry) in (0..).zip(portfolio) {
+        contenders.push(Contender { entry, rank, attempt: None });
     }
 
     let mut work = 0;
     let mut best_model = None;
-    while let Some(index) = contenders.iter().position_min_by_key(|entry| entry.virtual_time()) {
-        if work >= limits.work || budget.check().is_err() {
+    // The index of the contender that has refuted its axioms, or else a model of all of them.
+    let mut end = None;
+    while end.is_none() && work < limits.work && budget.check().is_ok() {
+        let Some(index) = contenders.iter().position_min_by_key(|it| it.virtual_time()) else {
             break;
-        }
+        };
+        let all_axioms = contenders[contenders.len() - 1].entry.axioms.len();
+        let contender = &mut contenders[index];
+        let has_all_axioms = contender.entry.axioms.len() == all_axioms;
 
-        let has_all_axioms =
-            contenders[index].axioms.len() == contenders[contenders.len() - 1].axioms.len();
-        let contender = contenders.remove(index);
         let work_before = contender.work();
-        let mut attempt = contender.attempt.unwrap_or_else(|| Attempt::new(&contender.axioms));
-        let result = attempt.run_round(
-            QueryLimits { work: limits.work - work, ..limits },
-            contender.stride,
-            budget,
-        );
-        work += attempt.work() - work_before;
+        let limits = QueryLimits { work: limits.work - work, ..limits };
+        let result = contender.take_turn(warm_start.as_deref(), limits, budget);
+        work += contender.work() - work_before;
 
         match result {
-            RoundResult::Unsatisfiable => {
-                let refutation = Refutation::new(contender.axioms, attempt.table);
-                return (QueryResult::Unsatisfiable(refutation), work);
-            }
-            RoundResult::Saturated(model) if has_all_axioms => {
-                return (QueryResult::Saturated(model), work);
-            }
+            RoundResult::Unsatisfiable => end = Some(Ok(index)),
+            RoundResult::Saturated(model) if has_all_axioms => end = Some(Err(model)),
             // This subset is too weak, so it leaves the portfolio.
-            RoundResult::Saturated(_) => {}
+            RoundResult::Saturated(_) => drop(contenders.remove(index)),
             RoundResult::Unfinished(model) => {
                 if has_all_axioms || best_model.is_none() {
                     best_model = Some(model);
                 }
-                contenders.insert(index, Contender { attempt: Some(attempt), ..contender });
             }
             RoundResult::SolverGaveUp => break,
         }
     }
-    (QueryResult::Exhausted(best_model), work)
+
+    if let Some(warm_start) = &mut warm_start
+        && let Some(Contender { rank: 0, attempt: Some(first), .. }) = contenders.first()
+    {
+        **warm_start = WarmStart::new(&first.table);
+    }
+    let result = match end {
+        Some(Ok(winner)) => QueryResult::Unsatisfiable(contenders.remove(winner).into_refutation()),
+        Some(Err(model)) => QueryResult::Saturated(model),
+        None => QueryResult::Exhausted(best_model),
+    };
+    (result, work)
 }
 
 /// A [`PortfolioEntry`] with its progress.
 struct Contender {
-    axioms: Vec<Axiom>,
-    share: u64,
-    stride: Stride,
-    start_time: u64,
+    entry: PortfolioEntry,
+    /// Its position in the portfolio.
+    rank: u64,
     /// `None` until its first turn, because compiling the axioms takes work.
     attempt: Option<Attempt>,
 }
@@ -210,7 +210,28 @@ impl Contender {
 
     /// As in weighted fair queueing, the contender with the least virtual time has the next turn.
     fn virtual_time(&self) -> u64 {
-        self.start_time + self.work() / self.share
+        self.rank * HEAD_START + self.work() / self.entry.share
+    }
+
+    fn take_turn(
+        &mut self,
+        warm_start: Option<&WarmStart>,
+        limits: QueryLimits,
+        budget: &Budget,
+    ) -> RoundResult {
+        let attempt = self.attempt.get_or_insert_with(|| {
+            let mut attempt = Attempt::new(&self.entry.axioms);
+            if let (0, Some(warm_start)) = (self.rank, warm_start) {
+                warm_start.select_in(&mut attempt.table);
+            }
+            attempt
+        });
+        attempt.run_round(limits, self.entry.stride, budget)
+    }
+
+    fn into_refutation(self) -> Refutation {
+        let attempt = self.attempt.expect("internal error: a refutation without a turn");
+        Refutation::new(self.entry.axioms, attempt.table)
     }
 }
 

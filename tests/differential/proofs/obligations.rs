@@ -426,6 +426,11 @@ const MUTANTS: &[(&str, &str)] = &[
         "nodes a; finally never bad; table n(-> x); n(#a, 0)@1; n(X + 1)@next :- n(X);
          bad() :- n(_); // infinite",
     ),
+    (
+        "integer bounds",
+        "nodes a; finally never bad; table n(-> x); n(#a, 0)@1; limit(#a, none);
+         bad(X) :- n(X), limit(L), X < L; n(X + 1)@next :- bad(X); // infinite",
+    ),
     ("only at rest", "CUT_SHORT // guesses, infinite"),
     ("earlier at rest", "CUT_SHORT // guesses, infinite"),
 ];

@@ -10,14 +10,11 @@ const REGISTER: &str = "nodes a, s; event put; output value; put(#a, 1)@1;
     value(V)@next :- write(V);
     value(V)@next :- value(V), notin write(_);";
 
-/// A write above 1 is stored three steps after it arrives, which is later than the prover looks.
-const LATE: &str = "nodes a, s; event put; output big; put(#a, 1)@1;
-    write(#s, V)@async :- put(#a, V);
-    late(V)@next :- write(V), V > 1;
-    later(V)@next :- late(V);
-    last(V)@next :- later(V);
-    big(V)@next :- last(V);
-    big(V)@next :- big(V), notin write(V);";
+/// The same, but each write is 0, for a reason that takes more than linear arithmetic.
+const EVEN: &str = "nodes a, s; event put; output value; put(#a, 1)@1;
+    write(#s, V * (V + 1) % 2)@async :- put(#a, V);
+    value(V)@next :- write(V);
+    value(V)@next :- value(V), notin write(_);";
 
 #[test]
 fn a_small_instance_can_refute_a_program_that_its_own_does_not() {
@@ -100,7 +97,7 @@ fn the_programs_own_instance_can_refute_it() {
 #[test]
 #[ignore = "slow"]
 fn an_obligation_that_fails_refutes_nothing() {
-    let output = with_input(&["prove", "-", "--format", "json"], LATE);
+    let output = with_input(&["prove", "-", "--format", "json"], EVEN);
     let json = output.json();
     assert_eq!(
         (output.code, &json["instance_confluent"], &json["instance"]),
@@ -114,7 +111,7 @@ fn an_obligation_that_fails_refutes_nothing() {
     );
     // `proofs.rs` checks the same text for a cheaper program.
     if support::seeds::is_full() {
-        let shown = with_input(&["prove", "-"], LATE).stdout;
+        let shown = with_input(&["prove", "-"], EVEN).stdout;
         assert!(
             shown.starts_with("not proved")
                 && shown.contains("on this network or on some random ones"),

@@ -4,14 +4,11 @@
 use super::scope::PredicateScope;
 use super::{SymbolicRun, maps, set_terms};
 use crate::translate::sorts::overloaded;
-use crate::translate::{
-    AggregateKind, ClausalProgram, ClauseConstant, ClauseLiteral, NormalClause, PredicateKind,
-    arithmetic, numbered_variables, precedes,
-};
+use crate::translate::{ClauseConstant, arithmetic, numbered_variables, precedes};
 use dedalus::program::Value;
 use dedalus::program::rule::BinaryOperator::{Divide, Multiply, Subtract};
 use itertools::{Itertools as _, iproduct};
-use smt::terms::{Axiom, FunctionSymbol, SmtOperator, SmtTerm, Sort, TermHead, Trigger};
+use smt::terms::{Axiom, FunctionSymbol, SmtTerm, Sort, TermHead, Trigger};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The cost of the definition of `%`. Division slows the solver down, and is rarely needed.
@@ -87,7 +84,7 @@ impl SymbolicRun<'_> {
         if self.rules[self.rules.step].is_static() {
             schemas.push("subsets-are-nearly-as-large");
         }
-        if self.rules.clauses.iter().any(|clause| combines_counts(self.rules, clause)) {
+        if self.rules.combines_counts {
             schemas.extend(["unions-are-not-larger", "unions-are-not-smaller"]);
         }
         if is_summed {
@@ -96,45 +93,6 @@ impl SymbolicRun<'_> {
         let suffix = format!(".{}", membership.name);
         PredicateScope::for_sets(self, set, element).instantiate(&schemas, &suffix)
     }
-}
-
-/// Whether a clause adds a count to another unknown number, or subtracts them. A clause that also
-/// multiplies is about quorums, which have laws of their own.
-fn combines_counts(rules: &ClausalProgram, clause: &NormalClause) -> bool {
-    let counts = rules.predicates.iter().filter(|predicate| {
-        matches!(predicate.kind, PredicateKind::Aggregate(AggregateKind::Count, _))
-    });
-    let classes = BTreeSet::from_iter(counts.filter_map(|count| count.classes.last()));
-
-    let mut terms = Vec::from_iter(&clause.head.arguments);
-    let mut counts = Vec::new();
-    for literal in &clause.body {
-        match literal {
-            ClauseLiteral::Test(formula) => terms.push(formula),
-            ClauseLiteral::Positive(atom) => {
-                let columns = atom.arguments.iter().zip(&rules[atom.predicate].classes);
-                counts.extend(columns.filter(|(_, it)| classes.contains(it)).map(|(it, _)| it));
-            }
-            ClauseLiteral::Negative(_) | ClauseLiteral::Match { .. } => {}
-        }
-    }
-    let is_count = |term: &SmtTerm| match term.head() {
-        TermHead::Function(function) => base_name(function) == Some("size"),
-        _ => counts.contains(&term),
-    };
-    let is_literal = |term: &SmtTerm| matches!(term.head(), TermHead::Integer(_));
-
-    let (mut adds, mut multiplies) = (false, false);
-    for term in terms {
-        term.visit(&mut |part| match (part.head(), part.parts()) {
-            (TermHead::Operator(SmtOperator::Add | SmtOperator::Subtract), operands) => {
-                adds |= operands.iter().any(is_count) && !operands.iter().any(is_literal);
-            }
-            (TermHead::Operator(SmtOperator::Multiply), _) => multiplies = true,
-            _ => {}
-        });
-    }
-    adds && !multiplies
 }
 
 /// Compares the group of a `count<X; Y>`, whose members are rows, with a set of tuples `(X, Y)`.

@@ -66,6 +66,9 @@ pub(crate) struct Outline {
     /// So their proofs may use induction on a recursive view, and the earlier ones.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub ordered: Vec<usize>,
+    /// Whether the system has the views that nothing reads, so that guesses may use them.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_spare_views: bool,
     /// The cubes that need no queries because they restate a proved claim, with that claim.
     pub restated: BTreeMap<usize, ClaimId>,
     /// The cubes, by their numbers.

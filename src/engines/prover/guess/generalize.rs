@@ -17,10 +17,11 @@
 
 mod conditions;
 mod hitting;
+mod prices;
 mod skeleton;
 mod strengthen;
 
-use super::{StateSamples, StateScope, Vocabulary};
+use super::{StateIndex, StateScope, Vocabulary};
 use crate::context::Context;
 use crate::cubes::{self, Aspect, Cube, CubeMatcher, NumericFacts, RelationAspect};
 use crate::encoding::EncodedFacts;
@@ -29,6 +30,7 @@ use bitvec::vec::BitVec;
 use conditions::{Conditions, NEGATION_COST};
 use hitting::cheapest_hitting_set;
 use skeleton::{ATOM_COST, Skeleton, skeletons};
+use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The search allows these costs in turn, because a cheap cube saves it the expensive ones.
@@ -38,12 +40,12 @@ const COST_LIMITS: [usize; 6] = [8, 12, 16, 22, 28, usize::MAX];
 const MAX_REFINEMENTS: usize = 32;
 
 /// The number of shapes that are remembered.
-const MAX_SHAPES: usize = 4000;
+const MAX_SHAPES: usize = 8000;
 
 /// The maximum effort for one cube. A *visit* is the effort of looking at one row, and other
 /// operations are charged an estimate in the same unit.
-const MAX_VISITS: u64 = 48_000_000;
-const VISITS_PER_WORK: u64 = 32;
+pub(super) const MAX_VISITS: u64 = 48_000_000;
+pub(super) const VISITS_PER_WORK: u64 = 32;
 
 /// Returns about what the search would charge for a cube.
 pub(crate) fn cost_of_cube(cube: &Cube) -> usize {
@@ -51,8 +53,7 @@ pub(crate) fn cost_of_cube(cube: &Cube) -> usize {
 }
 
 /// Whether a cube is so simple that nobody should have to write it. It says where one fact comes
-/// from or what it is like, compares two facts of a recursive view, or says that an aggregate has
-/// an input by the time that its guard holds.
+/// from or what it is like, or that an aggregate has an input by the time that its guard holds.
 pub(crate) fn is_routine(context: &Context<'_>, cube: &Cube) -> bool {
     let conditions = cube.absent.len() + cube.tests.len() + cube.unless.len();
     max_routine_conditions(context, cube).is_some_and(|max| conditions <= max)
@@ -61,7 +62,6 @@ pub(crate) fn is_routine(context: &Context<'_>, cube: &Cube) -> bool {
 fn max_routine_conditions(context: &Context<'_>, atoms: &Cube) -> Option<usize> {
     match atoms.present[..] {
         [_] => Some(1),
-        [(first, _), (second, _)] if first == second && is_recursion(context, first) => Some(3),
         [(first, _), (second, _)] => {
             let mut orders = [(first, second), (second, first)].into_iter();
             orders.any(|(guard, input)| awaits(context, guard, input)).then_some(1)
@@ -102,6 +102,8 @@ pub(crate) struct BadState<'o> {
     /// Whether a cube may compare the positions at which messages were sent.
     pub compares_stamps: bool,
     pub vocabulary: Vocabulary,
+    /// Whether it is a [damaged](super::draft) state. There are many, so cubes get a hasty test.
+    pub is_simulated: bool,
     /// The simulated states that the cube must not match.
     pub scope: StateScope,
     /// `None` for the reachable state of the obligation. For its *reordered* state, which results
@@ -126,14 +128,19 @@ pub(crate) struct CubeRequest<'r> {
     pub max_cost: usize,
     /// Whether it must be [routine](is_routine).
     pub is_routine: bool,
+    /// If there is any cube, those that cost less than this much more are wanted too.
+    pub slack: usize,
     pub is_wanted: &'r dyn Fn(&Cube, &BadState<'_>) -> bool,
 }
 
 /// What is known about all skeletons with the same atoms.
+#[derive(Default)]
 struct Shape {
     conditions: Conditions,
     /// For some simulated matches of the atoms, the conditions that they satisfy.
     matches: Vec<BitVec<u64>>,
+    /// The choices of conditions that no state has matched, each with its strengthened cube.
+    unmatched: BTreeMap<Vec<u16>, Cube>,
 }
 
 /// All that the conditions of a shape depend on, apart from its atoms.
@@ -153,6 +160,13 @@ pub(super) struct Shapes {
 }
 
 impl Shapes {
+    /// Forgets that some cubes have had no match, because further states may have one.
+    pub(super) fn forget_unmatched(&mut self, may_match: impl Fn(&Cube) -> bool) {
+        for shape in self.by_atoms.values_mut() {
+            shape.unmatched.retain(|_, cube| !may_match(cube));
+        }
+    }
+
     fn setting_of(&mut self, state: &BadState<'_>) -> usize {
         let BadState { compares_stamps, vocabulary, scope, .. } = *state;
         let tables = state.facts.rows.keys().copied().collect();
@@ -175,21 +189,33 @@ struct Candidate {
     is_hopeless: bool,
 }
 
+/// A cube that excludes a state of a request.
+pub(super) struct Separator {
+    pub cube: Cube,
+    pub cost: usize,
+    /// The index of that state.
+    pub state: usize,
+}
+
 /// The search for one cube.
 pub(super) struct Generalizer<'g> {
     context: &'g Context<'g>,
-    samples: &'g StateSamples<'g>,
+    samples: &'g StateIndex,
+    /// Further reachable states, which lack some tables.
+    pub further: Option<&'g StateIndex>,
     request: &'g CubeRequest<'g>,
+    /// The states, atoms and options of the candidates so far. Many facts are alike.
+    tried: BTreeSet<(usize, Cube, Vec<u64>)>,
     visits: u64,
 }
 
 impl<'g> Generalizer<'g> {
     pub(super) fn new(
         context: &'g Context<'g>,
-        samples: &'g StateSamples<'g>,
+        samples: &'g StateIndex,
         request: &'g CubeRequest<'g>,
     ) -> Self {
-        Generalizer { context, samples, request, visits: 0 }
+        Generalizer { context, samples, further: None, request, tried: BTreeSet::new(), visits: 0 }
     }
 
     /// Returns the effort so far, in the prover's units of work.
@@ -197,16 +223,16 @@ impl<'g> Generalizer<'g> {
         self.visits / VISITS_PER_WORK
     }
 
-    /// Returns the cheapest cube that it finds, and the index of the state that this excludes.
-    pub(super) fn cheapest_cube(&mut self, shapes: &mut Shapes) -> Option<(Cube, usize)> {
-        let CubeRequest { rules, states, max_cost, is_routine, .. } = *self.request;
+    /// Returns the cheapest cube that it finds, and those within the slack.
+    pub(super) fn cheapest_cubes(&mut self, shapes: &mut Shapes) -> Vec<Separator> {
+        let CubeRequest { rules, states, max_cost, is_routine, slack, .. } = *self.request;
         if shapes.by_atoms.len() > MAX_SHAPES {
             shapes.by_atoms.clear();
         }
         let settings = Vec::from_iter(states.iter().map(|state| shapes.setting_of(state)));
         let mut candidates = Vec::new();
         for (index, state) in states.iter().enumerate() {
-            for skeleton in skeletons(self.context, rules, state, is_routine) {
+            for skeleton in skeletons(self.context, rules, state, is_routine, max_cost) {
                 self.visits += 200;
                 candidates.push(Candidate {
                     state: index,
@@ -216,36 +242,45 @@ impl<'g> Generalizer<'g> {
                 });
             }
         }
-        candidates.sort_by_key(|it| (it.skeleton.cost, it.skeleton.atoms.variables().len()));
+        candidates.sort_by_cached_key(|it| (it.skeleton.cost, it.skeleton.atoms.variables().len()));
 
-        for limit in COST_LIMITS {
-            let mut allowed = limit.min(max_cost);
-            let mut best = None;
+        // With a slack, a cheap cube would not end the search anyway.
+        let limits = if slack == 0 { &COST_LIMITS[..] } else { &[usize::MAX] };
+        for limit in limits.iter().map(|&limit| limit.min(max_cost)) {
+            let mut found: Vec<Separator> = Vec::new();
+            let mut allowed = limit;
             for candidate in candidates.iter_mut().filter(|candidate| !candidate.is_hopeless) {
-                if self.visits > MAX_VISITS || self.context.budget.check().is_err() {
-                    return best;
-                }
-                if candidate.skeleton.cost > allowed {
+                let is_over = self.visits > MAX_VISITS || self.context.budget.check().is_err();
+                if is_over || candidate.skeleton.cost > allowed {
                     break;
                 }
-                let (atoms, state) = (&candidate.skeleton.atoms, &states[candidate.state]);
+                // A third atom would mostly just pad a cube that is found already.
+                let Skeleton { atoms, cost, .. } = &candidate.skeleton;
+                if atoms.present.len() > 2
+                    && slack > 0
+                    && found.iter().any(|it| it.cost <= *cost + 1)
+                {
+                    continue;
+                }
                 let key = (settings[candidate.state], atoms.clone());
                 let shape = shapes.by_atoms.entry(key).or_insert_with(|| {
+                    let state = &states[candidate.state];
                     let conditions =
                         Conditions::new(self.context, rules, self.samples, atoms, state);
                     self.visits += 2000 + 60 * conditions.len() as u64;
-                    Shape { conditions, matches: Vec::new() }
+                    Shape { conditions, ..Shape::default() }
                 });
                 if let Some((cube, cost)) = self.cheapest_with(candidate, shape, allowed) {
-                    best = Some((cube, candidate.state));
-                    allowed = cost - 1;
+                    found.push(Separator { cube, cost, state: candidate.state });
+                    allowed = allowed.min(cost + slack - 1);
                 }
             }
-            if best.is_some() || limit >= max_cost {
-                return best;
+            if !found.is_empty() || limit == max_cost {
+                found.retain(|it| it.cost <= allowed + 1);
+                return found;
             }
         }
-        None
+        Vec::new()
     }
 
     /// Returns a cheap cube with the atoms of a skeleton, along with its cost.
@@ -258,10 +293,24 @@ impl<'g> Generalizer<'g> {
         let Candidate { skeleton, options, is_hopeless, .. } = candidate;
         let state = &self.request.states[candidate.state];
         let conditions = &shape.conditions;
+        let is_first_try = options.is_none();
         let options = options.get_or_insert_with(|| {
-            self.visits += 4 * conditions.len() as u64;
-            conditions.satisfied(&state.facts, &mut skeleton.binding())
+            let max_cost = self.request.max_cost - skeleton.cost;
+            self.visits += 4 * conditions.count_within(max_cost) as u64;
+            conditions.satisfied(&state.facts, &mut skeleton.binding(), max_cost)
         });
+        self.visits += 2 * shape.matches.len() as u64;
+        let is_repeated = is_first_try
+            && !self.tried.insert((
+                candidate.state,
+                skeleton.atoms.clone(),
+                options.as_raw_slice().to_vec(),
+            ));
+        *is_hopeless =
+            is_repeated || shape.matches.iter().any(|satisfied| is_subset(options, satisfied));
+        if *is_hopeless {
+            return None;
+        }
         let costs = conditions.costs_in(state);
         let max_count = match max_routine_conditions(self.context, &skeleton.atoms) {
             Some(count) if self.request.is_routine => count,
@@ -286,15 +335,22 @@ impl<'g> Generalizer<'g> {
             known = shape.matches.len();
 
             let chosen = cheapest_hitting_set(&sets, &costs, budget, max_count, &mut self.visits)?;
-            let cube = conditions.added_to(&skeleton.atoms, &chosen);
-            if let Some(mut found) = self.find_match(&cube, state.scope) {
-                self.visits += 4 * conditions.len() as u64;
-                let satisfied = conditions.satisfied(found.facts, &mut found.binding);
-                if found.is_presumed { &mut presumed } else { &mut shape.matches }.push(satisfied);
-                continue;
-            }
-
-            let cube = self.strengthened(cube, state.scope);
+            let cube = match shape.unmatched.entry(chosen.clone()) {
+                Entry::Occupied(known) => known.get().clone(),
+                Entry::Vacant(unknown) => {
+                    let cube = conditions.added_to(&skeleton.atoms, &chosen);
+                    if let Some(mut found) = self.find_match(&cube, state.scope) {
+                        self.visits += 4 * conditions.len() as u64;
+                        let satisfied =
+                            conditions.satisfied(found.facts, &mut found.binding, usize::MAX);
+                        let matches =
+                            if found.is_presumed { &mut presumed } else { &mut shape.matches };
+                        matches.push(satisfied);
+                        continue;
+                    }
+                    unknown.insert(self.strengthened(cube, state.scope)).clone()
+                }
+            };
             if self.is_worth_proving(&cube, state.scope) && (self.request.is_wanted)(&cube, state) {
                 let cost: usize = chosen.iter().map(|&index| costs[usize::from(index)]).sum();
                 return Some((cube, skeleton.cost + cost));
@@ -318,6 +374,21 @@ impl<'g> Generalizer<'g> {
             || cube.present.iter().any(|&(table, _)| is_recursion(self.context, table))
     }
 
+    fn find_simulated(
+        &self,
+        matcher: &mut CubeMatcher,
+        scope: StateScope,
+    ) -> Option<&'g NumericFacts> {
+        if self.request.states[0].is_simulated {
+            return self.samples.find_match_hastily(matcher);
+        }
+        let is_covered = |further: &&StateIndex| {
+            scope == StateScope::All && cubes::tables(&matcher.cube).all(|it| further.has_rows(it))
+        };
+        let mut indices = [self.samples].into_iter().chain(self.further.filter(is_covered));
+        indices.find_map(|index| index.find_match(matcher, scope, MAX_VISITS))
+    }
+
     fn find_match(&mut self, cube: &Cube, scope: StateScope) -> Option<SampledMatch<'g>> {
         let mut matcher = CubeMatcher::new(cube);
         let tables = BTreeSet::from_iter(cube.present.iter().map(|&(table, _)| table));
@@ -327,7 +398,7 @@ impl<'g> Generalizer<'g> {
             .iter()
             .filter(|state| state.tables.as_ref().is_none_or(|it| *it == tables));
         let presumed = presumed.find(|state| matcher.matches(&state.facts)).map(|it| &it.facts);
-        let facts = presumed.or_else(|| self.samples.find_match(&mut matcher, scope, MAX_VISITS));
+        let facts = presumed.or_else(|| self.find_simulated(&mut matcher, scope));
         self.visits += 200 + matcher.visits;
         Some(SampledMatch {
             facts: facts?,
@@ -341,6 +412,14 @@ struct SampledMatch<'s> {
     facts: &'s NumericFacts,
     binding: Vec<Option<i64>>,
     is_presumed: bool,
+}
+
+fn is_subset(first: &BitVec<u64>, second: &BitVec<u64>) -> bool {
+    first
+        .as_raw_slice()
+        .iter()
+        .zip(second.as_raw_slice())
+        .all(|(first, second)| first & !second == 0)
 }
 
 /// Returns the indices of the bits that only the first of two vectors has.

@@ -5,7 +5,7 @@
 //! They come from a fixed list of templates, and simulated states discard the false ones. Like any
 //! other cube, each is proved if a proof uses it.
 
-use super::StateSamples;
+use super::StateIndex;
 use crate::cubes::Aspect::{self, Flying, Kept, Plain, Sent};
 use crate::cubes::{self, Cube, Destructor, Operand, RelationAspect};
 use crate::translate::{
@@ -20,12 +20,12 @@ use smt::terms::{SmtOperator, SmtTerm, TermHead};
 /// Collects the candidates that no simulated state refutes.
 pub(super) struct Templates<'t> {
     pub rules: &'t ClausalProgram,
-    samples: &'t StateSamples<'t>,
+    samples: &'t StateIndex,
     pub found: Vec<Cube>,
 }
 
 impl<'t> Templates<'t> {
-    pub(super) fn new(rules: &'t ClausalProgram, samples: &'t StateSamples<'t>) -> Self {
+    pub(super) fn new(rules: &'t ClausalProgram, samples: &'t StateIndex) -> Self {
         Templates { rules, samples, found: Vec::new() }
     }
 
@@ -274,7 +274,7 @@ impl<'r> ClauseReader<'r> {
         (self.variables.len()..).map(Variable)
     }
 
-    fn operand(&mut self, term: &SmtTerm) -> Option<Operand> {
+    pub(super) fn operand(&mut self, term: &SmtTerm) -> Option<Operand> {
         if !term.is_variable() {
             let constant = self.rules.constants.iter().find(|constant| constant.term == *term)?;
             return Some(Constant(constant.value));

@@ -10,16 +10,20 @@
     reason = "these modules run single instances"
 )]
 
+mod encoder;
 mod fair_runs;
 mod hints;
+mod index;
 mod reachable;
 mod recorder;
 mod steps;
 mod violations;
 
+pub(crate) use encoder::{Encoder, Storage};
 pub(crate) use fair_runs::RefutedClaims;
 pub use hints::refute_hints;
-pub(crate) use reachable::{StateSamples, StateScope};
+pub(crate) use index::{StateIndex, StateScope};
+pub(crate) use reachable::{StateSamples, with_small_steps, without_limits};
 pub(crate) use steps::{SampledStep, sample_steps};
 pub use violations::SimulatedViolation;
 

@@ -130,7 +130,7 @@ impl Induction<'_, '_> {
         let Prover { guesser, meter, .. } = self.prover;
         let samples = guesser.samples(meter);
         samples.add_fresh_runs(meter);
-        !samples.has_match(cube)
+        !samples.index.has_match(cube)
     }
 
     /// If the solver has given up, returns a model of the instances near the goal.

@@ -106,16 +106,6 @@ impl Induction<'_, '_> {
         None
     }
 
-    /// Tries to add a routine cube that excludes the model on which the solver gave up.
-    pub(super) fn guess_routine(
-        &mut self,
-        part: ProofPart,
-        obligation: &Obligation,
-        model: PartialModel,
-    ) -> Option<ProofPart> {
-        self.guess_cube(part, obligation, &PartialModel { is_truncated: true, ..model }, None)
-    }
-
     /// Generalizes a counterexample to a new cube of the invariant. Without a maximum cost, that
     /// must be routine.
     fn guess_cube(
@@ -141,6 +131,10 @@ impl Induction<'_, '_> {
 
         let known = self.known_cubes();
         let system = self.system.clone();
+        let is_static =
+            |cube: &Cube| cubes::tables(cube).all(|(_, it)| system.encoding.is_static(it));
+        let wants_laws =
+            max_cost > Some(MAX_SIMPLE_COST) && !self.cube_of(failed).is_some_and(is_static);
         let is_wanted = |cube: &Cube, state: &BadState<'_>| {
             // A reordered state lacks all facts of other nodes, which a cube must not take for a
             // flaw.
@@ -149,7 +143,12 @@ impl Induction<'_, '_> {
                     && super::queries::is_local(&system, cube, reordered)
             };
             let is_known = known.get(cube).is_some_and(|it| it.contains(&kind_for(state)(0)));
-            !is_known && state.reordered.is_none_or(fits) && system.can_express(cube)
+            // Static views have countless laws, of which a rough model violates many.
+            let is_law = is_static(cube) && cube.present.len() > 1;
+            !is_known
+                && (!is_law || wants_laws)
+                && state.reordered.is_none_or(fits)
+                && system.can_express(cube)
         };
         let request = CubeRequest {
             rules: &system.encoding.program,
@@ -157,11 +156,12 @@ impl Induction<'_, '_> {
             presumed: &self.presumed_reachable,
             max_cost: max_cost.unwrap_or(MAX_ROUTINE_COST),
             is_routine: max_cost.is_none(),
+            slack: 0,
             is_wanted: &is_wanted,
         };
         let Prover { guesser, meter, .. } = self.prover;
         let (cube, excluded) = guesser.generalize(&request, meter)?;
-        let guess = self.add_guess(cube, kind_for(&states[excluded]), failed)?;
+        let guess = self.add_guess(cube, kind_for(&states[excluded]), failed.cube_number())?;
         tracing::trace!(
             cube = self.show_part(guess),
             ?guess,
@@ -196,12 +196,13 @@ impl Induction<'_, '_> {
         !self.outline.parts.contains(&part) && !self.dropped.contains(&part)
     }
 
-    /// Assumes a part about a cube, in such a way that the proof of `failed` may use it.
-    fn add_guess(
+    /// Assumes a part about a cube, in such a way that the proof of the cube with the number
+    /// `user` may use it.
+    pub(super) fn add_guess(
         &mut self,
         cube: Cube,
         kind: fn(usize) -> ProofPart,
-        failed: ProofPart,
+        user: Option<usize>,
     ) -> Option<ProofPart> {
         let is_inductive = self.recursion(&cube, Version::After).is_some();
         let is_static = cubes::tables(&cube).all(|(_, it)| self.system.encoding.is_static(it));
@@ -219,7 +220,7 @@ impl Induction<'_, '_> {
         let ordered = &mut self.outline.ordered;
         let needs_order = is_inductive || is_static || guess == ProofPart::AtRest(number);
         if needs_order && !is_proved && !ordered.contains(&number) {
-            let position = ordered.iter().position(|&other| Some(other) == failed.cube_number());
+            let position = ordered.iter().position(|&other| Some(other) == user);
             ordered.insert(position.unwrap_or(ordered.len()), number);
             self.unfinished.take_if(|(part, _)| part.cube_number() == Some(number));
         }
@@ -266,6 +267,7 @@ impl Induction<'_, '_> {
             BadState {
                 facts: read(model),
                 core,
+                is_simulated: false,
                 scope: StateScope::All,
                 absence_matters,
                 reordered,

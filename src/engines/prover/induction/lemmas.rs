@@ -9,7 +9,7 @@
 //! 3. Those that are left get the help of guesses, one after the other.
 //! 4. If the solver has only given up, it gets a share of the work that remains.
 
-use super::Induction;
+use super::{Induction, Obligation};
 use crate::claims::{PartProof, Progress, ProofPart};
 use crate::counterexample::{CandidateCounterexample, Remark};
 use crate::cubes::Cube;
@@ -21,6 +21,7 @@ use crate::support::assumptions_of_hint;
 use crate::translate::ProofAssumption;
 use dedalus::program::HintKind;
 use smt::ground::with_fresh_context;
+use smt::instantiation::WarmStart;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -75,6 +76,8 @@ struct WorkerResult {
     proof: Option<PartProof>,
     /// Whether it has split the consecution.
     is_split: bool,
+    /// Where its queries have got to, if the part stays open.
+    warm_starts: BTreeMap<String, WarmStart>,
     queries: u64,
     work: u64,
 }
@@ -125,8 +128,11 @@ impl LemmaCheck {
     /// Takes steps 3 and 4 for the open lemmas.
     fn finish(&mut self, induction: &mut Induction<'_, '_>, open: &mut BTreeMap<usize, ProofPart>) {
         let route = induction.context.limits.route;
-        let meter = &induction.prover.meter;
         let count = open.values().filter(|&&it| induction.first_unproved(it).is_some()).count();
+        if count > 0 {
+            induction.add_draft();
+        }
+        let meter = &induction.prover.meter;
         induction.work_for_guesses =
             meter.for_guesses(rations::REPAIR_GUESSES, meter.total_left()) / count.max(1) as u64;
         self.judge_each(induction, open, route);
@@ -270,17 +276,21 @@ impl Induction<'_, '_> {
     ) {
         let query = rations::FIRST_TRY.of(self.context.limits.route);
         let allowance = self.prover.meter.allowance.for_each_query(query);
-        let Induction { context, system, outline, tables, .. } = &*self;
+        let Induction { context, system, outline, tables, warm_starts, .. } = &*self;
         let attempt = |part: ProofPart, total| {
             let mut prover = Prover::new(context);
             prover.meter.allowance = allowance.with_total(total);
             let mut worker =
                 Induction::new(&mut prover, tables.clone(), Progress::new(system.clone()));
             worker.outline = outline.clone();
+            for Obligation { title, .. } in worker.obligations(part) {
+                worker.warm_starts.extend(warm_starts.get(&title).map(|it| (title, it.clone())));
+            }
             let is_proved = prove(&mut worker, part);
             WorkerResult {
                 proof: if is_proved { worker.proofs.remove(&part) } else { None },
                 is_split: part.cube_number().is_some_and(|it| worker.outline.split.contains(&it)),
+                warm_starts: if is_proved { BTreeMap::new() } else { worker.warm_starts },
                 queries: worker.prover.meter.queries,
                 work: worker.prover.meter.work_spent,
             }
@@ -305,6 +315,7 @@ impl Induction<'_, '_> {
                 break;
             }
             self.prover.meter.queries += attempt.queries;
+            self.warm_starts.extend(attempt.warm_starts);
             if attempt.is_split {
                 self.outline.split.extend(part.cube_number());
             }

@@ -311,6 +311,7 @@ impl Induction<'_, '_> {
                 is_wanted && system.encoding.program.is_stored(predicate)
             }
             Kept if self.is_memory_of_once(predicate) => is_wanted,
+            Kept if self.outline.has_spare_views && self.tables.contains(&table) => is_wanted,
             Kept => is_wanted && system.guessable.contains(&predicate),
             Ever if declaration.is_input() => is_wanted,
             Ever => is_in_lemma || (is_wanted && self.ghosts.contains(&predicate)),

@@ -7,9 +7,10 @@
 
 use super::failure::Failure;
 use super::guesses::Guessing;
+use super::solve::FAR_HORIZON;
 use super::{Induction, Obligation};
 use crate::claims::{PartProof, ProofPart};
-use crate::cubes::{self, Cube};
+use crate::cubes::{self, Aspect, Cube};
 use crate::guess::{Vocabulary, is_routine};
 use crate::meter::{Allowance, Metered as _};
 use crate::rations::{
@@ -32,8 +33,6 @@ pub(super) struct OpenObligation {
     pub obligation: Obligation,
     /// The counterexample, unless the solver ran out of work.
     pub model: Option<PartialModel>,
-    /// Otherwise, the model that it was working on.
-    last_model: Option<PartialModel>,
 }
 
 impl OpenObligation {
@@ -119,6 +118,9 @@ impl Induction<'_, '_> {
         let result =
             if is_rough { self.prove_nearby(part, count) } else { self.insist(part, false) };
         let Err(mut open) = result else { return true };
+        if is_rough && count == 0 && !open.is_decided() && self.trust_draft(part, &mut open) {
+            return true;
+        }
         if self.add_routine_invariants() {
             return true;
         }
@@ -128,13 +130,6 @@ impl Induction<'_, '_> {
         }
 
         if is_rough && self.take_detour(search, part, open.model.is_none()) {
-            return true;
-        }
-        if is_rough
-            && let Some(last) = open.last_model.take()
-            && let Some(guess) = self.guess_routine(part, &open.obligation, last)
-        {
-            search.guessed_for.insert(guess, part);
             return true;
         }
 
@@ -169,10 +164,28 @@ impl Induction<'_, '_> {
         }
         let number = guess.and_then(ProofPart::cube_number);
         if self.is_worth_reporting(search.root, part, number) {
-            let OpenObligation { obligation, model, .. } = *open;
+            let OpenObligation { obligation, model } = *open;
             search.failures.push(Failure { obligation, model, assumed, guess });
         }
         guess.is_some()
+    }
+
+    /// A draft probably has all that a part needs, so this looks further before anything is guessed.
+    /// Returns whether that has proved the part, and otherwise keeps the better counterexample.
+    fn trust_draft(&mut self, part: ProofPart, open: &mut OpenObligation) -> bool {
+        if self.work_for_guesses == 0 || self.prover.guesser.drafted().is_empty() {
+            return false;
+        }
+        // The instances that are far from the goal would slow down the later tries.
+        let nearby = self.warm_starts.clone();
+        let result =
+            self.prove_part(part, |it, query| it.solve_within(query, FAR_HORIZON, STEP_QUERY));
+        let Err(further) = result else { return true };
+        self.warm_starts = nearby;
+        if further.model.is_some() || further.obligation.title != open.obligation.title {
+            *open = *further;
+        }
+        false
     }
 
     /// Decides to prove the guesses for a part before it gets more of them, and returns whether any
@@ -327,7 +340,7 @@ impl Induction<'_, '_> {
         }
 
         for obligation in self.obligations(part).into_iter().skip(proof.queries.len()) {
-            let (model, last_model) = match solve(self, &obligation) {
+            let model = match solve(self, &obligation) {
                 QueryResult::Unsatisfiable(mut refutation) => {
                     // Only the cubes in the unsatisfiable core need proofs of their own.
                     self.prover.meter.trim(&mut refutation, STEP_QUERY);
@@ -339,11 +352,11 @@ impl Induction<'_, '_> {
                     proof.queries.push((obligation.title, Arc::new(refutation)));
                     continue;
                 }
-                QueryResult::Saturated(model) => (Some(model), None),
-                QueryResult::Exhausted(last) => (None, last),
+                QueryResult::Saturated(model) => Some(model),
+                QueryResult::Exhausted(_) => None,
             };
             self.unfinished = Some((part, proof));
-            return Err(Box::new(OpenObligation { obligation, model, last_model }));
+            return Err(Box::new(OpenObligation { obligation, model }));
         }
         self.proofs.insert(part, proof);
         Ok(())
@@ -414,7 +427,34 @@ impl Induction<'_, '_> {
                 self.outline.parts.insert(ProofPart::Reordered(number));
             }
         }
+        if self.looks_nearby() {
+            for cube in self.prover.guesser.sequence_laws(&mut self.prover.meter) {
+                self.assume_guess(cube);
+            }
+        }
         self.outline.parts.len() > count
+    }
+
+    /// Assumes the cubes that simulation alone suggests for a stated outcome, if guesses are allowed.
+    pub(crate) fn add_draft(&mut self) {
+        if !self.prover.meter.may_guess() || self.context.program.outcomes.is_empty() {
+            return;
+        }
+        self.add_routine_invariants();
+        let tables = self.visible_tables(&[Aspect::Kept, Aspect::Flying, Aspect::Ever], None);
+        let mut stated = self.prover.ledger.stated_cubes();
+        stated.extend(cubes::key_violations(self.context.program, &self.context.rules));
+        let Prover { guesser, meter, .. } = self.prover;
+        for cube in guesser.draft(tables.into_keys().collect(), stated, meter) {
+            self.assume_guess(cube);
+        }
+    }
+
+    fn assume_guess(&mut self, cube: Cube) {
+        if self.is_new(&cube, ProofPart::Reached) {
+            let guess = self.add_guess(cube, ProofPart::Reached, None);
+            tracing::trace!(cube = guess.and_then(|it| self.show_part(it)), ?guess, "assumed");
+        }
     }
 
     /// Returns the cube of a part, for the log.
@@ -424,6 +464,6 @@ impl Induction<'_, '_> {
 
     /// Whether a bounded search finds a simulated state that matches a cube.
     pub(crate) fn is_sampled(&mut self, cube: &Cube) -> bool {
-        self.prover.guesser.samples(&mut self.prover.meter).has_match(cube)
+        self.prover.guesser.samples(&mut self.prover.meter).index.has_match(cube)
     }
 }

@@ -23,7 +23,7 @@ const HORIZON: u32 = 64;
 const HORIZON_PER_FAILURE: u32 = 2;
 
 /// A query that has a model even up to this horizon probably has one beyond it too.
-const FAR_HORIZON: u32 = 112;
+pub(super) const FAR_HORIZON: u32 = 112;
 
 /// Up to this cost, the invariant has been applied to the facts of a truncated model.
 const MAX_COST_NEAR_GOAL: u32 = 40;
@@ -117,8 +117,8 @@ impl Induction<'_, '_> {
             let few = Vec::from_iter(axioms.iter().filter(|it| !is_far_invariant(it)).cloned());
             let has_few = few.len() < axioms.len();
             let frugal = |axioms| PortfolioEntry { axioms, share: 2, stride: Stride::FRUGAL };
-            portfolio.insert(0, frugal(axioms));
             portfolio.splice(..0, has_few.then(|| frugal(few)));
+            portfolio.insert(0, PortfolioEntry { share: 4, ..frugal(axioms) });
         }
         portfolio
     }
@@ -159,6 +159,7 @@ impl Induction<'_, '_> {
         reachable.extend(stored.map(|(predicate, copy)| ((Aspect::Kept, predicate), copy)));
         let reordered = self.visible_tables(self.aspects, obligation.reordered.as_ref());
         let second = self.second_tables(&obligation);
+        obligation.title.push_str(&format!(", with {count} values"));
         let encoding = &mut obligation.encoding;
         let rules = encoding.program.clone();
 
@@ -183,10 +184,13 @@ impl Induction<'_, '_> {
         portfolio: Vec<PortfolioEntry>,
         max_work: u64,
     ) -> QueryResult {
+        let is_warm = portfolio[0].stride.reuses_witnesses && self.looks_nearby();
+        let warm_start =
+            is_warm.then(|| self.warm_starts.entry(obligation.title.clone()).or_default());
         let meter = &mut self.prover.meter;
         let effort = QueryLimits { max_cost: None, work: meter.allowance.query.min(max_work) };
         let work_before = meter.work_spent;
-        let result = meter.refute(portfolio, effort);
+        let result = meter.refute_from(warm_start, portfolio, effort);
         let answer = match &result {
             QueryResult::Unsatisfiable(_) => "holds",
             QueryResult::Saturated(model) if model.is_truncated => "may fail",

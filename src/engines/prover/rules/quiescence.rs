@@ -111,6 +111,8 @@ pub(crate) struct ByQuiescence {
     pub final_lemmas: BTreeMap<usize, HintStatus>,
     /// The order of the current try.
     order: Order,
+    /// Whether it starts from a [draft](crate::guess::Guesser::draft).
+    drafts: bool,
     /// If the guesses of that try are about the history of some events, these events.
     events: Option<PredicateSet>,
     /// Among the claims that it shows [together](Outline::together), the one that has failed.
@@ -171,7 +173,7 @@ impl Rule for ByQuiescence {
                 }
             }
         } else {
-            if self.order == Order::GoalFirst && induction.prover.meter.may_guess() {
+            if self.drafts {
                 induction.confirm_guesses();
             }
             if let Some(counterexample) = induction.give_up() {
@@ -186,10 +188,20 @@ impl ByQuiescence {
     /// Tries some claims together in the order of the route.
     pub(crate) fn take_route(&mut self, prover: &mut Prover<'_>, claims: &[ClaimId]) {
         self.order = Order::GoalFirst;
-        prover.apply(self, claims);
         if prover.meter.may_guess() {
             self.allowed.extend(claims.iter().map(|&claim| (claim, u64::MAX)));
+            // A draft takes longer than the few guesses that a simple outcome needs.
+            if !prover.context.program.outcomes.is_empty() && prover.guesser.drafted().is_empty() {
+                let meter = &prover.meter;
+                let work = rations::BEFORE_DRAFT.of(meter.work_left());
+                let short = meter.allow(work).with_total(meter.charged_work() + work);
+                let allowance = Allowance { must_explain: false, ..short };
+                prover.within(allowance, |prover| prover.apply(self, claims));
+            }
         }
+        self.drafts = prover.meter.may_guess();
+        prover.apply(self, claims);
+        self.drafts = false;
     }
 
     /// Tries a claim with a share of the rule's limit, unless it has had as much before.
@@ -242,6 +254,10 @@ impl ByQuiescence {
         induction.aspects = ASPECTS;
         induction.wants_routine = true;
         induction.ghosts.extend(program.may_rules().map(|rule| predicate_of(rule.relation)));
+
+        if self.drafts {
+            induction.add_draft();
+        }
 
         let late = LateSteps::new(induction);
         let system = &system;

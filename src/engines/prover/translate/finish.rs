@@ -1,13 +1,15 @@
 //! The last phase of the translation. All [classes](super::sorts) of columns are known by now, so
 //! terms get their final sorts.
 
-use super::rules::{ClausalProgram, ClauseLiteral, PredicateKind, Statement};
+use super::rules::{
+    AggregateKind, ClausalProgram, ClauseLiteral, NormalClause, PredicateKind, Statement,
+};
 use super::sorts::{ClassIndex, Classes, NODES};
 use super::{Translator, shared};
 use super::{UninterpretedFunction, joins};
 use dedalus::function::Function;
 use dedalus::graph::reachable;
-use smt::terms::SmtTerm;
+use smt::terms::{SmtOperator, SmtTerm, TermHead};
 use std::collections::BTreeSet;
 
 impl Translator<'_> {
@@ -39,9 +41,49 @@ impl Translator<'_> {
         let mut bottoms = unknown_classes(&rules, &classes, results);
         bottoms.extend(rules.compounds.keys());
         bottoms.extend(empty_sets.into_iter().map(|class| classes.root(class)));
+        rules.combines_counts = rules.clauses.iter().any(|clause| combines_counts(&rules, clause));
         rules.join_leaves = joins::leaves(program, &rules, &bottoms);
         rules
     }
+}
+
+/// Whether a clause adds a count to another unknown number, or subtracts them. A clause that also
+/// multiplies is about quorums, which have laws of their own.
+fn combines_counts(rules: &ClausalProgram, clause: &NormalClause) -> bool {
+    let counts = rules.predicates.iter().filter(|predicate| {
+        matches!(predicate.kind, PredicateKind::Aggregate(AggregateKind::Count, _))
+    });
+    let classes = BTreeSet::from_iter(counts.filter_map(|count| count.classes.last()));
+
+    let mut terms = Vec::from_iter(&clause.head.arguments);
+    let mut counts = Vec::new();
+    for literal in &clause.body {
+        match literal {
+            ClauseLiteral::Test(formula) => terms.push(formula),
+            ClauseLiteral::Positive(atom) => {
+                let columns = atom.arguments.iter().zip(&rules[atom.predicate].classes);
+                counts.extend(columns.filter(|(_, it)| classes.contains(it)).map(|(it, _)| it));
+            }
+            ClauseLiteral::Negative(_) | ClauseLiteral::Match { .. } => {}
+        }
+    }
+    let is_count = |term: &SmtTerm| match term.head() {
+        TermHead::Function(function) => function.name.starts_with("size/"),
+        _ => counts.contains(&term),
+    };
+    let is_literal = |term: &SmtTerm| matches!(term.head(), TermHead::Integer(_));
+
+    let (mut adds, mut multiplies) = (false, false);
+    for term in terms {
+        term.visit(&mut |part| match (part.head(), part.parts()) {
+            (TermHead::Operator(SmtOperator::Add | SmtOperator::Subtract), operands) => {
+                adds |= operands.iter().any(is_count) && !operands.iter().any(is_literal);
+            }
+            (TermHead::Operator(SmtOperator::Multiply), _) => multiplies = true,
+            _ => {}
+        });
+    }
+    adds && !multiplies
 }
 
 /// Returns the classes that may have any value, because it comes from an input, from a constant

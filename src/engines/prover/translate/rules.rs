@@ -458,6 +458,8 @@ pub(crate) struct ClausalProgram {
     pub constants: Vec<ClauseConstant>,
     /// For each expression such as `X % 3`, the class of `X` and the positive divisor.
     pub divisors: Vec<(ClassIndex, i64)>,
+    /// Whether a rule adds or subtracts counts, so that proofs need the sizes of unions.
+    pub combines_counts: bool,
     pub node_class: ClassIndex,
     /// `None` until the sorts are inferred.
     pub node_sort: Option<Sort>,

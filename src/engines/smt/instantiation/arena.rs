@@ -115,6 +115,38 @@ impl TermArena {
         self.intern(head, parts)
     }
 
+    /// Interns a term of another arena. `copies` has the results for its terms so far.
+    ///
+    /// # Panics
+    /// Panics like [`Self::add`].
+    pub(super) fn copy(
+        &mut self,
+        source: &TermArena,
+        term: TermRef,
+        copies: &mut FxHashMap<TermRef, TermRef>,
+    ) -> TermRef {
+        if let Some(&copy) = copies.get(&term) {
+            return copy;
+        }
+        let head = match source.head(term) {
+            InternedHead::Function(function) => {
+                InternedHead::Function(self.intern_function(source.function(function)))
+            }
+            other => other,
+        };
+        let parts =
+            source.parts(term).iter().map(|&part| self.copy(source, part, copies)).collect();
+        let copy = self.intern(head, parts);
+        copies.insert(term, copy);
+        copy
+    }
+
+    /// Whether some term applies this function.
+    pub(super) fn has(&self, function: &FunctionSymbol) -> bool {
+        let known = self.functions_by_name.get(&function.name);
+        known.is_some_and(|&id| **self.function(id) == *function)
+    }
+
     /// Calls `visit` at least once for each function in a term.
     pub(crate) fn visit_functions(&self, term: TermRef, visit: &mut dyn FnMut(&FunctionSymbol)) {
         let mut pending = vec![term];

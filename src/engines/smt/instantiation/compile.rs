@@ -6,8 +6,9 @@
 //! matching it is a join over facts.
 
 use super::arena::{FunctionId, InternedHead, TermArena, TermRef};
-use crate::terms::{Axiom, SmtOperator, SmtTerm, TermHead, Trigger};
+use crate::terms::{Axiom, SmtOperator, SmtTerm, Sort, TermHead, Trigger};
 use std::rc::Rc;
+use std::sync::Arc;
 
 /// The variant of a [`Trigger`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -34,9 +35,18 @@ pub(super) struct FlatPattern {
     pub result_slot: Option<usize>,
 }
 
+/// What identifies an axiom from one query to the next.
+#[derive(Debug, PartialEq, Eq, Hash)]
+pub(super) struct Signature {
+    pub name: String,
+    /// The sorts of its free variables.
+    sorts: Vec<Sort>,
+}
+
 /// An [`Axiom`] whose terms are in a [`TermArena`].
 #[derive(Debug)]
 pub(super) struct CompiledAxiom {
+    pub signature: Arc<Signature>,
     /// The number of free variables, which occupy the first slots.
     pub variable_count: usize,
     /// The number of all slots, including those that occur only in patterns.
@@ -63,6 +73,7 @@ impl CompiledAxiom {
     pub(super) fn new(axiom: &Axiom, arena: &mut TermArena) -> Self {
         let mut slots = axiom.variables();
         let variable_count = slots.len();
+        let sorts = slots.iter().map(SmtTerm::sort).collect();
         let skolemized = axiom.skolemized();
         let formula = arena.add(&axiom.premise.clone().implies(skolemized.clone()), &mut slots);
         let premise = arena.add(&axiom.premise, &mut slots);
@@ -87,6 +98,7 @@ impl CompiledAxiom {
         let slot_of =
             |variable: &SmtTerm| slots.iter().position(|slot| slot == variable).unwrap_or_default();
         CompiledAxiom {
+            signature: Arc::new(Signature { name: axiom.name.clone(), sorts }),
             variable_count,
             slot_count: slots.len(),
             premise,

@@ -6,9 +6,12 @@
 mod absences;
 
 use super::BadState;
+use super::prices::Prices;
 use crate::context::Context;
-use crate::cubes::{self, Column, Cube, CubeComparison, Destructor, NumericFacts, RelationAspect};
-use crate::guess::{StateSamples, Vocabulary};
+use crate::cubes::{
+    self, Aspect, Column, Cube, CubeComparison, Destructor, NumericFacts, RelationAspect,
+};
+use crate::guess::{StateIndex, Vocabulary};
 use crate::translate::{ClausalProgram, STAMP, ValuePart};
 use absences::Slot;
 use bitvec::vec::BitVec;
@@ -36,11 +39,10 @@ const SUCCESSOR_COST: usize = 4;
 /// The cost of `X == Y` within an atom, and of saying which node has a fact.
 const SPECIAL_CASE_COST: usize = 8;
 
-/// The costs of comparing with a constant: `X != none`, `X % 2 == 0`, `X < 3`, and `X != 3`.
+/// The costs of comparing with a constant: `X != none`, `X % 2 == 0`, and `X == 3`.
 const SYMBOL_COST: usize = 2;
 const REMAINDER_COST: usize = 2;
-const BOUND_COST: usize = 3;
-const OTHER_INTEGER_COST: usize = 6;
+const INTEGER_COST: usize = 6;
 
 /// The further cost of negating a table that is not in [`BadState::absence_matters`].
 const IRRELEVANT_ABSENCE_COST: usize = 5;
@@ -79,7 +81,7 @@ impl Conditions {
     pub(super) fn new(
         context: &Context<'_>,
         rules: &ClausalProgram,
-        samples: &StateSamples<'_>,
+        samples: &StateIndex,
         atoms: &Cube,
         state: &BadState<'_>,
     ) -> Conditions {
@@ -90,6 +92,7 @@ impl Conditions {
         for (variable, (class, _)) in columns.iter().enumerate() {
             if *class != STAMP || state.compares_stamps {
                 builder.compare_with_variables(variable);
+                builder.compare_with_counts(variable);
                 builder.compare_with_constants(variable);
                 builder.deny_initial_tuples(variable);
                 builder.deny_members(variable);
@@ -122,18 +125,24 @@ impl Conditions {
         self.list.iter().map(cost).collect()
     }
 
-    /// Returns which conditions a match of the atoms satisfies.
+    /// Returns the number of conditions that may cost at most this much.
+    pub(super) fn count_within(&self, max_cost: usize) -> usize {
+        self.list.partition_point(|condition| condition.cost <= max_cost)
+    }
+
+    /// Returns which of those conditions a match of the atoms satisfies.
     pub(super) fn satisfied(
         &self,
         facts: &NumericFacts,
         binding: &mut [Option<i64>],
+        max_cost: usize,
     ) -> BitVec<u64> {
         let tables = Vec::from_iter(self.tables.iter().map(|&(table, _)| facts.rows_of(table)));
         let constants = Vec::from_iter(self.constants.iter().map(|&value| facts.constant(value)));
         let values = Vec::from_iter(binding.iter().map(|value| value.unwrap_or_default()));
 
         let mut satisfied = BitVec::repeat(false, self.list.len());
-        for (index, condition) in self.list.iter().enumerate() {
+        for (index, condition) in self.list[..self.count_within(max_cost)].iter().enumerate() {
             let holds = match &condition.literal {
                 Literal::Test(test) => facts.passes_test(test, binding),
                 Literal::Unless(cube) => facts.satisfies(cube, binding),
@@ -169,7 +178,7 @@ impl Conditions {
 struct Builder<'b> {
     context: &'b Context<'b>,
     rules: &'b ClausalProgram,
-    samples: &'b StateSamples<'b>,
+    samples: &'b StateIndex,
     atoms: &'b Cube,
     /// The column that binds each variable.
     columns: &'b [Column],
@@ -217,6 +226,27 @@ impl<'b> Builder<'b> {
         }
     }
 
+    /// A counter may equal the size of a set that only a proof reads, so that no rule gives the two
+    /// the same class.
+    fn compare_with_counts(&mut self, count: usize) {
+        let (rules, (class, _)) = (self.rules, self.columns[count].clone());
+        let is_in_view = self.atoms.present.iter().any(|&((aspect, view), ref row)| {
+            aspect == Aspect::Kept && !rules.is_stored(view) && row.last() == Some(&Variable(count))
+        });
+        if !is_in_view
+            || !rules.numbers.contains(&class)
+            || self.context.program.outcomes.is_empty()
+        {
+            return;
+        }
+        let is_other_number =
+            |(other, _): &Column| *other != class && rules.numbers.contains(other);
+        for counter in self.columns.iter().positions(is_other_number) {
+            self.add_comparison(ORDER_COST, (Lt, Variable(count), Variable(counter)));
+            self.add_comparison(ORDER_COST, (Lt, Variable(counter), Variable(count)));
+        }
+    }
+
     /// Returns the cost of `X < Y` in a class. For numbers, it is as cheap as `X == Y`, because
     /// equal numbers in a counterexample are usually just one case of an inequality.
     fn order_cost(&self, class: usize) -> usize {
@@ -240,11 +270,13 @@ impl<'b> Builder<'b> {
         for value in self.constants_of(class) {
             let comparison = |comparator| (comparator, Variable(variable), Constant(value));
             if value.integer().is_some() {
-                for comparator in [Le, Lt, Ge] {
-                    self.add_comparison(BOUND_COST, comparison(comparator));
-                }
-                for comparator in [Ne, Gt, Eq] {
-                    self.add_comparison(OTHER_INTEGER_COST, comparison(comparator));
+                let Prices { bound, at_most, unlike, .. } = Prices::of(self.context);
+                let is_least = self.constants_of(class).next() == Some(value);
+                let bounds =
+                    [(Le, at_most), (Lt, if is_least { bound } else { at_most }), (Ge, bound)];
+                let others = [(Ne, unlike), (Gt, unlike), (Eq, INTEGER_COST)];
+                for (comparator, cost) in bounds.into_iter().chain(others) {
+                    self.add_comparison(cost, comparison(comparator));
                 }
             } else {
                 let is_special = class == self.rules.node_class && !self.is_input(variable);

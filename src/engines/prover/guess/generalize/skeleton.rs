@@ -1,6 +1,7 @@
 //! Chooses the positive atoms of a guessed cube among the facts of a counterexample.
 
 use super::conditions::{MEMBER_COST, ROLE_COST};
+use super::prices::Prices;
 use super::{BadState, is_recursion, max_routine_conditions};
 use crate::context::Context;
 use crate::cubes::{self, Aspect, Cube, Destructor, Operand, RelationAspect};
@@ -20,9 +21,11 @@ const AT_REST_COST: usize = 4;
 /// needs few.
 const STATIC_COST: usize = 4;
 
-/// Single atoms and pairs are drawn from this many facts, and triples from that many.
+/// The further cost of a view that reads a recursive one. Only the latter allows an induction.
+const ABOVE_RECURSION_COST: usize = 1;
+
+/// Single atoms and pairs are drawn from this many facts.
 const MAX_FACTS_FOR_PAIRS: usize = 64;
-const MAX_FACTS_FOR_TRIPLES: usize = 24;
 
 /// A fact of a [`BadState`].
 #[derive(Clone, Copy)]
@@ -77,7 +80,7 @@ impl Skeleton {
         }
         let is_derived =
             |fact: &BadFact<'_>| rules[fact.table.1].is_static() && !rules[fact.table.1].is_input();
-        if facts.iter().all(is_derived) {
+        if facts.iter().all(is_derived) && !state.is_simulated {
             skeleton.cost += STATIC_COST;
         }
         skeleton.add_fields(rules, state);
@@ -153,6 +156,7 @@ pub(super) fn skeletons(
     rules: &ClausalProgram,
     state: &BadState<'_>,
     is_routine: bool,
+    max_cost: usize,
 ) -> Vec<Skeleton> {
     // The reverse order ends with static facts and history, so the limits drop these first.
     let facts = state.core.rows.iter().rev().flat_map(|(&table, rows)| {
@@ -164,8 +168,9 @@ pub(super) fn skeletons(
 
     let mut subsets = Vec::from_iter(facts.iter().map(|&fact| vec![fact]));
     subsets.extend(facts.iter().copied().combinations(2));
-    if state.vocabulary == Vocabulary::Free && !is_routine {
-        let triples = facts.iter().copied().take(MAX_FACTS_FOR_TRIPLES).array_combinations();
+    if state.vocabulary == Vocabulary::Free && !is_routine && max_cost > 3 * ATOM_COST {
+        let triples =
+            facts.iter().copied().take(Prices::of(context).facts_for_triples).array_combinations();
         subsets
             .extend(triples.filter(|&triple| are_connected(rules, state, triple)).map(Vec::from));
     }
@@ -175,10 +180,25 @@ pub(super) fn skeletons(
     }
 
     let mut skeletons = Vec::from_iter(subsets.iter().map(|it| Skeleton::new(rules, state, it)));
+    if state.is_simulated {
+        let mut above = BTreeSet::from_iter(facts.iter().map(|fact| fact.table));
+        above.retain(|&table| is_above_recursion(context, table));
+        for Skeleton { atoms, cost, .. } in &mut skeletons {
+            *cost +=
+                ABOVE_RECURSION_COST * cubes::tables(atoms).filter(|it| above.contains(it)).count();
+        }
+    }
     if is_routine {
         skeletons.retain(|skeleton| max_routine_conditions(context, &skeleton.atoms).is_some());
     }
     skeletons
+}
+
+fn is_above_recursion(context: &Context<'_>, table @ (aspect, view): RelationAspect) -> bool {
+    let reads_recursion = |read| is_recursion(context, (aspect, read));
+    aspect == Aspect::Plain
+        && !is_recursion(context, table)
+        && context.structure.cone([view]).into_iter().any(reads_recursion)
 }
 
 /// Returns a fact, and a variant of it for each member of each of its sets.

@@ -1,7 +1,7 @@
 //! Makes a guessed cube forbid as much as the simulated states allow. The cheapest cube for one
 //! counterexample is often a special case, whose proof would need the other cases too.
 
-use super::{Generalizer, MAX_VISITS, is_recursion};
+use super::{Generalizer, is_recursion};
 use crate::cubes::{self, Aspect, Cube, CubeMatcher};
 use crate::guess::StateScope;
 use dedalus::program::Comparator::{Eq, Ge, Gt, Le, Lt, Ne};
@@ -46,7 +46,7 @@ impl Generalizer<'_> {
             let is_isolated = rest.variables().into_iter().all(|it| !row.contains(&Variable(it)));
             if is_isolated && !rest.present.is_empty() {
                 let mut matcher = CubeMatcher::new(&rest);
-                if self.samples.find_match(&mut matcher, scope, MAX_VISITS).is_none() {
+                if self.find_simulated(&mut matcher, scope).is_none() {
                     *cube = rest;
                 }
                 self.visits += matcher.visits;

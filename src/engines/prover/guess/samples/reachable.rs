@@ -4,27 +4,24 @@
 //! A guess is only as good as these states are varied. So some of the instances come from a random
 //! walk away from the program's own, and each counterexample of the solver adds its inputs.
 
+use super::index::StateIndex;
 use super::recorder::Recorder;
 use super::{MAX_WORK, STEPS_PER_NODE};
 use crate::context::Context;
-use crate::cubes::{self, Aspect, Cube, CubeMatcher, NumericFacts, RelationAspect};
+use crate::cubes::{Aspect, NumericFacts};
 use crate::instances::generate::ORIGINAL_SEED;
 use crate::instances::trace::random_steps;
 use crate::instances::{GeneratedInstance, InstanceGenerator};
 use crate::meter::Meter;
 use crate::rations;
-use bitvec::vec::BitVec;
 use dedalus::program::Program;
 use dedalus::schedule::ScheduledStep;
-use itertools::Itertools as _;
 use machine::{RandomSteps, RunPlan, SimulationEnd};
 use rand::SeedableRng as _;
 use rand::rngs::ChaCha8Rng;
 use rustc_hash::{FxBuildHasher, FxHashSet, FxHasher};
 use semantics::budget::Budget;
 use semantics::{Simulation, StepRecord};
-use std::cell::RefCell;
-use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{BuildHasher as _, Hash as _, Hasher as _};
 use std::rc::Rc;
 
@@ -51,29 +48,13 @@ const WALK_LENGTH: u64 = 24;
 /// The number of runs on the inputs of a counterexample, and on inputs near them.
 const RUNS_PER_COUNTEREXAMPLE: u64 = 6;
 
-/// The search for a match tries this many states that have matched other cubes, and then goes
-/// through all states in strides of that length.
-const MAX_REFUTING: usize = 128;
-const STRIDE: usize = 16;
-
-/// The number of states that tell which columns determine the others.
-const STATES_FOR_KEYS: usize = 400;
-
 // The prover's units of work that sampling is charged.
 const WORK_PER_RUN: u64 = 1000;
 const WORK_PER_STEP: u64 = 40;
 const WORK_PER_FACT: u64 = 3;
 
-pub(super) fn with_small_steps(budget: &Budget) -> Budget {
+pub(crate) fn with_small_steps(budget: &Budget) -> Budget {
     Budget { max_facts: budget.max_facts.min(MAX_FACTS_PER_STEP), ..budget.clone() }
-}
-
-/// The states about which a cube makes a claim.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum StateScope {
-    All,
-    /// The last states of the runs that have come to rest.
-    AtRest,
 }
 
 pub(super) struct SampledRun {
@@ -83,16 +64,6 @@ pub(super) struct SampledRun {
     pub steps: Vec<ScheduledStep>,
     /// The index of the first state that this run has added.
     pub first_state: usize,
-}
-
-/// What the sampled states have in one table. The bits stand for these states.
-#[derive(Default)]
-struct TableIndex {
-    is_filled: BitVec<u64>,
-    /// Whether it differs from the state before.
-    has_changed: BitVec<u64>,
-    /// The values of each column.
-    columns: Vec<BTreeSet<i64>>,
 }
 
 /// States of random runs.
@@ -108,15 +79,9 @@ pub(crate) struct StateSamples<'p> {
     /// Where the random walk through instances is.
     wandering: Option<Rc<GeneratedInstance>>,
     pub(super) runs: Vec<SampledRun>,
-    pub(super) states: Vec<NumericFacts>,
-    at_rest: Vec<usize>,
-    tables: BTreeMap<RelationAspect, TableIndex>,
+    pub index: StateIndex,
     /// The hashes of the states, and of the inputs of counterexamples.
     known: FxHashSet<u64>,
-    /// The indices of the states that have matched cubes, the latest first.
-    refuting: RefCell<Vec<usize>>,
-    /// The results of [`Self::is_ambiguous`].
-    ambiguous: RefCell<BTreeMap<(RelationAspect, Vec<usize>), bool>>,
 }
 
 impl<'p> StateSamples<'p> {
@@ -130,12 +95,8 @@ impl<'p> StateSamples<'p> {
             work: 0,
             wandering: None,
             runs: Vec::new(),
-            states: Vec::new(),
-            at_rest: Vec::new(),
-            tables: BTreeMap::new(),
+            index: StateIndex::default(),
             known: FxHashSet::default(),
-            refuting: RefCell::default(),
-            ambiguous: RefCell::default(),
         }
     }
 
@@ -175,8 +136,8 @@ impl<'p> StateSamples<'p> {
             }
         }
         if self.work > work_before {
-            let (runs, states) = (self.runs.len(), self.states.len());
-            tracing::debug!(runs, states, at_rest = self.at_rest.len(), "sampled states");
+            let (runs, states) = (self.runs.len(), self.index.states.len());
+            tracing::debug!(runs, states, "sampled states");
         }
         meter.spend(self.work - work_before);
     }
@@ -224,7 +185,7 @@ impl<'p> StateSamples<'p> {
         let (program, budget) = (&instance.program, self.budget.clone());
         let simulation = &mut Simulation::memoizing(program, &budget);
         let Some(mut recorder) = Recorder::new(simulation, &self.context.rules) else { return 0 };
-        let first_state = self.states.len();
+        let first_state = self.index.states.len();
         self.add_if_new(&recorder.state);
 
         let may_rest = self.drafts_outcome() || seed.is_multiple_of(REST_PERIOD);
@@ -241,8 +202,7 @@ impl<'p> StateSamples<'p> {
         let plan = RunPlan { random: Some(steps_of_run(program, seed)), ..RunPlan::default() };
         let run = machine::execute(simulation, &plan, &budget, watcher);
         if matches!(run.end, SimulationEnd::Closed(_)) {
-            self.at_rest.push(self.states.len());
-            self.add(&recorder.state);
+            self.index.add_at_rest(recorder.state.clone());
         }
 
         let steps = run.records.iter().map(StepRecord::scheduled).collect();
@@ -259,125 +219,8 @@ impl<'p> StateSamples<'p> {
             }
         }
         if self.known.insert(hasher.finish()) {
-            self.add(state);
+            self.index.add(state.clone());
         }
-    }
-
-    fn add(&mut self, state: &NumericFacts) {
-        let count = self.states.len();
-        let previous = self.states.last();
-        for &table in state.rows.keys() {
-            self.tables.entry(table).or_default();
-        }
-        for (table, index) in &mut self.tables {
-            let rows = state.rows.get(table);
-            let before = previous.and_then(|previous| previous.rows.get(table));
-            let has_changed = rows.map(Rc::as_ptr) != before.map(Rc::as_ptr);
-            index.is_filled.resize(count, false);
-            index.is_filled.push(rows.is_some_and(|rows| !rows.is_empty()));
-            index.has_changed.resize(count, false);
-            index.has_changed.push(has_changed);
-
-            if has_changed && !matches!(table.0, Aspect::Sent | Aspect::Latest) {
-                for row in state.rows_of(*table) {
-                    index.columns.resize(row.values.len(), BTreeSet::new());
-                    for (seen, &value) in index.columns.iter_mut().zip(&*row.values) {
-                        seen.insert(value);
-                    }
-                }
-            }
-        }
-        self.states.push(state.clone());
-    }
-
-    /// Returns the values that a column of a table has had, if it has had any.
-    pub(crate) fn values_in(&self, table: RelationAspect, column: usize) -> Option<&BTreeSet<i64>> {
-        let table = match table {
-            (Aspect::Sent, predicate) => (Aspect::Flying, predicate),
-            (Aspect::Latest, predicate) => (Aspect::Ever, predicate),
-            other => other,
-        };
-        self.tables.get(&table)?.columns.get(column)
-    }
-
-    /// Whether two rows of a table have agreed on some columns, and differed in another one that is
-    /// no stamp. It looks at only some of the states.
-    pub(crate) fn is_ambiguous(&self, table: RelationAspect, columns: &[usize]) -> bool {
-        let width =
-            self.context.rules.predicates.get(table.1.index()).map_or(0, |it| it.sorts.len());
-        let has_twins = |state: &NumericFacts| {
-            state.rows_of(table).iter().array_combinations().any(|[first, second]| {
-                let is_same = |column: usize| first.values[column] == second.values[column];
-                columns.iter().copied().all(is_same) && !(0..width).all(is_same)
-            })
-        };
-        let mut states = self.states.iter().step_by(1 + self.states.len() / STATES_FOR_KEYS);
-        let mut known = self.ambiguous.borrow_mut();
-        *known.entry((table, columns.to_vec())).or_insert_with(|| states.any(has_twins))
-    }
-
-    /// Whether some state has a row in a table.
-    pub(crate) fn has_rows(&self, table: RelationAspect) -> bool {
-        self.tables.get(&table).is_some_and(|index| index.is_filled.any())
-    }
-
-    /// Returns the indices of the states that could be the first in a row to match a cube: they
-    /// have rows for all its positive atoms, and differ from the state before in what it reads.
-    pub(super) fn candidates(&self, cube: &Cube, scope: StateScope) -> Vec<usize> {
-        if scope == StateScope::AtRest {
-            return self.at_rest.clone();
-        }
-        let index_of = |(aspect, predicate): RelationAspect| {
-            let aspect = if aspect == Aspect::Sometime { Aspect::Ever } else { aspect };
-            self.tables.get(&(aspect, predicate))
-        };
-
-        let mut states = BitVec::<u64>::repeat(false, self.states.len());
-        if let Some(mut first) = states.first_mut() {
-            *first = true;
-        }
-        for index in cubes::tables(cube).filter_map(index_of) {
-            let words = states.as_raw_mut_slice().iter_mut().zip(index.has_changed.as_raw_slice());
-            words.for_each(|(word, changed)| *word |= changed);
-        }
-        for &(table, _) in &cube.present {
-            let Some(index) = index_of(table) else { return Vec::new() };
-            let words = states.as_raw_mut_slice().iter_mut().zip(index.is_filled.as_raw_slice());
-            words.for_each(|(word, filled)| *word &= filled);
-        }
-        states.iter_ones().collect()
-    }
-
-    /// Returns a state in which the cube of a matcher has a match, unless the matcher first makes
-    /// this many visits.
-    pub(crate) fn find_match(
-        &self,
-        matcher: &mut CubeMatcher,
-        scope: StateScope,
-        max_visits: u64,
-    ) -> Option<&NumericFacts> {
-        let candidates = self.candidates(&matcher.cube, scope);
-        matcher.visits += candidates.len() as u64 / 8;
-
-        // Neighbors are much alike, and few states refute most guesses.
-        let mut refuting = self.refuting.borrow_mut();
-        let known = if scope == StateScope::All { &refuting[..] } else { &[] };
-        let spread =
-            (0..STRIDE).flat_map(|offset| candidates.iter().rev().skip(offset).step_by(STRIDE));
-        let mut indices = known.iter().chain(spread).copied();
-        let found =
-            indices.find(|&it| matcher.visits < max_visits && matcher.matches(&self.states[it]))?;
-
-        refuting.retain(|&other| other != found);
-        refuting.insert(0, found);
-        refuting.truncate(MAX_REFUTING);
-        Some(&self.states[found])
-    }
-
-    /// Whether a search with a limit on its effort finds a state that matches a cube.
-    pub(crate) fn has_match(&self, cube: &Cube) -> bool {
-        const MAX_VISITS: u64 = 20_000_000;
-        self.find_match(&mut CubeMatcher::new(cube), StateScope::All, MAX_VISITS).is_some()
     }
 }
 
@@ -399,7 +242,7 @@ pub(super) fn instance_for_run(
 }
 
 /// As in the transition system, `may` rules have no limit.
-fn without_limits(mut instance: GeneratedInstance) -> GeneratedInstance {
+pub(crate) fn without_limits(mut instance: GeneratedInstance) -> GeneratedInstance {
     for rule in &mut instance.program.environment.inputs {
         rule.limit = None;
     }

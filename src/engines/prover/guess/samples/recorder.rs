@@ -1,16 +1,13 @@
 //! Follows a simulated run, and describes its states with the tables of the
 //! [transition system](crate::system).
 
-use super::encode_fact;
-use crate::cubes::Aspect::{self, Ever, Flying, Kept, Latest, Plain, Sent};
+use super::encoder::{Encoder, Storage, add_values};
+use crate::cubes::Aspect::{Ever, Flying, Kept, Latest, Sent};
 use crate::cubes::{NumericFacts, NumericRow};
-use crate::translate::{
-    AggregateKind, ArrivalKind, ClausalProgram, PredicateId, PredicateKind, predicate_of,
-};
-use dedalus::program::{Fact, NodeId, Program, RelationId, When};
+use crate::translate::{ArrivalKind, ClausalProgram};
+use dedalus::program::{Fact, NodeId, Program, When};
 use dedalus::schedule::ScheduledStep;
 use semantics::budget::Budget;
-use semantics::snapshot::VisibleNodes;
 use semantics::{Simulation, StepRecord};
 use std::rc::Rc;
 
@@ -59,20 +56,10 @@ impl<'r> Recorder<'r> {
     /// Describes the first state. Returns `None` if its views cannot be evaluated.
     pub(super) fn new(simulation: &mut Simulation<'r>, rules: &'r ClausalProgram) -> Option<Self> {
         let program = simulation.program();
-        let is_stored = rules.predicate_ids().map(|predicate| rules.is_stored(predicate)).collect();
-        let encoder = Encoder { program, rules, is_stored };
-        let mut recorder = Recorder { encoder, state: NumericFacts::default(), position: 0 };
-
-        for fact in static_views(simulation, rules)? {
-            recorder.add_plain(None, &fact);
-        }
+        let encoder = Encoder::new(program, rules);
+        let state = encoder.static_facts(simulation)?;
+        let mut recorder = Recorder { encoder, state, position: 0 };
         for node in program.node_ids() {
-            recorder.state.add((Plain, rules.node), vec![recorder.encoder.node(node)]);
-            for fact in simulation.idle_facts(node).ok()?.iter() {
-                if rules.predicates[fact.relation].is_static() {
-                    recorder.add_plain(Some(node), fact);
-                }
-            }
             for fact in initial_facts(program, node) {
                 if recorder.encoder.is_stored[fact.relation] {
                     recorder.encoder.add(&mut recorder.state, Ever, node, &fact);
@@ -99,17 +86,11 @@ impl<'r> Recorder<'r> {
             }
         }
         for fact in &record.recorded {
-            self.add_plain(None, fact);
+            self.encoder.add_plain(&mut self.state, None, fact);
         }
         self.remove_delivered(record);
         self.add_sent(record);
         self.update_node(simulation, record.node)
-    }
-
-    fn add_plain(&mut self, node: Option<NodeId>, fact: &Fact) {
-        let (predicate, values) = encode_fact(self.encoder.program, self.encoder.rules, node, fact);
-        self.state.add((Plain, predicate), values);
-        add_values(&mut self.state, fact);
     }
 
     /// Removes the oldest copies in flight of what a step receives. A delivery names its sender
@@ -207,95 +188,6 @@ impl<'r> Recorder<'r> {
         }
         Some(())
     }
-}
-
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Storage {
-    Stored,
-    View,
-}
-
-/// Turns facts into rows.
-struct Encoder<'r> {
-    program: &'r Program,
-    rules: &'r ClausalProgram,
-    /// [`ClausalProgram::is_stored`], by predicate.
-    is_stored: Vec<bool>,
-}
-
-impl Encoder<'_> {
-    fn node(&self, node: NodeId) -> i64 {
-        NumericFacts::encode(self.program.node_value(node))
-    }
-
-    /// Adds a fact, unless it is static. The first state has all of those.
-    fn add(&self, state: &mut NumericFacts, aspect: Aspect, node: NodeId, fact: &Fact) {
-        if self.rules.predicates[fact.relation].is_static() {
-            return;
-        }
-        let (predicate, values) = encode_fact(self.program, self.rules, Some(node), fact);
-        state.add((aspect, predicate), values);
-        add_values(state, fact);
-    }
-
-    /// Adds a fact and its parts, as far as their predicates have this kind of storage.
-    fn add_kept(&self, state: &mut NumericFacts, node: NodeId, fact: &Fact, storage: Storage) {
-        let fits =
-            |predicate: PredicateId| self.is_stored[predicate] == (storage == Storage::Stored);
-        if fits(predicate_of(fact.relation)) {
-            self.add(state, Kept, node, fact);
-        }
-        if let PredicateKind::Aggregate(AggregateKind::Collection, elements) =
-            self.rules.predicates[fact.relation].kind
-            && !self.rules[elements].is_static()
-            && fits(elements)
-        {
-            for row in self.parts(node, fact).1 {
-                state.add((Kept, elements), row);
-            }
-        }
-    }
-
-    /// Returns the predicate that the clauses for a fact derive, with its rows. If the last column
-    /// merges as a set, there is one for each element.
-    fn parts(&self, node: NodeId, fact: &Fact) -> (PredicateId, Vec<Vec<i64>>) {
-        let (predicate, values) = encode_fact(self.program, self.rules, Some(node), fact);
-        if let PredicateKind::Aggregate(AggregateKind::Collection, elements) =
-            self.rules[predicate].kind
-            && let Some(set) = fact.values.last().and_then(|set| set.elements())
-        {
-            let key = &values[..values.len() - 1];
-            return (
-                elements,
-                set.iter()
-                    .map(|&element| [key, &[NumericFacts::encode(element)]].concat())
-                    .collect(),
-            );
-        }
-        (self.rules.head_predicate(predicate), vec![values])
-    }
-}
-
-fn add_values(state: &mut NumericFacts, fact: &Fact) {
-    for &value in &fact.values {
-        state.add_value(value);
-    }
-}
-
-/// Returns the facts of the observers that proofs treat as static, or `None` if a rule fails.
-fn static_views(simulation: &mut Simulation<'_>, rules: &ClausalProgram) -> Option<Vec<Fact>> {
-    let program = simulation.program();
-    let is_view = |relation: RelationId| {
-        let declaration = &rules.predicates[relation];
-        program.is_observer(relation)
-            && declaration.is_static()
-            && !matches!(declaration.kind, PredicateKind::BuiltIn(_))
-    };
-    if !program.observers.iter().any(|rule| is_view(rule.head.relation)) {
-        return Some(Vec::new());
-    }
-    let snapshot = simulation.whole_snapshot(VisibleNodes::All).ok()??;
-    Some(snapshot.into_iter().filter(|fact| is_view(fact.relation)).collect())
 }
 
 /// Returns the `@1` facts of a node, with those of a lattice relation joined.

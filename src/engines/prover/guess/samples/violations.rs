@@ -1,6 +1,7 @@
 //! Finds and shortens the simulated runs that violate a lemma.
 
-use super::reachable::{MAX_ROWS, StateSamples, StateScope};
+use super::index::StateScope;
+use super::reachable::{MAX_ROWS, StateSamples};
 use super::recorder::Replay;
 use crate::cubes::{self, Aspect, Cube, CubeMatcher, RelationAspect};
 use crate::instances::GeneratedInstance;
@@ -59,8 +60,8 @@ impl StateSamples<'_> {
         }
 
         let mut matcher = CubeMatcher::new(cube);
-        let matching = self.candidates(cube, StateScope::All).into_iter();
-        let matching = matching.filter(|&index| matcher.matches(&self.states[index]));
+        let matching = self.index.candidates(cube, StateScope::All).into_iter();
+        let matching = matching.filter(|&index| matcher.matches(&self.index.states[index]));
         let run_of = |state| self.runs.partition_point(|run| run.first_state <= state) - 1;
         let runs = matching.map(run_of).dedup().map(|index| &self.runs[index]);
 

@@ -13,13 +13,18 @@
 //! A *cursor* is such a value that only rises, and only while it is at most a constant above some
 //! value of the instance, or of a table that has settled. These have finitely many values, so an
 //! integer bound stops it. A symbol would not, but then the cursor exceeds 64 bits, and proofs
-//! leave out such runs. `check` does not, so only `prove` has cursors.
+//! leave out such runs. So the proof says nothing about an input with such a symbol: it names this
+//! condition, and is refused if the program's own instance breaks it. `check` does not leave out
+//! those runs, so only `prove` has cursors.
 
 use super::Quiescence;
 use crate::cubes::{self, Aspect, Cube, Operand};
-use crate::translate::{AggregateKind, PredicateId, PredicateKind, predicate_of, with_location};
+use crate::translate::{
+    AggregateKind, ClassIndex, PredicateId, PredicateKind, predicate_of, with_location,
+};
+use dedalus::plant_bug;
 use dedalus::program::cube::RankRule;
-use dedalus::program::{Comparator, Value};
+use dedalus::program::{Comparator, InitialFact, Value};
 use itertools::Itertools as _;
 use smt::terms::Sort;
 use std::rc::Rc;
@@ -229,13 +234,28 @@ impl Quiescence<'_, '_, '_> {
                 return false;
             };
             let class = self.rules[table].classes[column];
-            let mut constants = self.rules.constants.iter().filter(|it| it.class == class);
             set.is_descending
                 && self.rules.numbers.contains(&class)
-                && constants.all(|constant| constant.value.integer().is_some())
+                && self.has_only_integers(class)
                 && !self.may_be_compound(body, column)
         };
         tables.filter(is_rising_number).map(|set| MeasuredSet { is_cursor: true, ..set })
+    }
+
+    /// Whether the rules and the program's own instance have nothing else in a class.
+    #[expect(clippy::disallowed_fields, reason = "the instance can only rule out a proof")]
+    fn has_only_integers(&self, class: ClassIndex) -> bool {
+        plant_bug!(self.omitted, "integer bounds", return true);
+        let mut values = Vec::from_iter(self.rules.constants.iter().map(|it| (it.class, it.value)));
+        for InitialFact { fact, .. } in &self.program.facts {
+            let classes = self.rules.predicates[fact.relation].classes.iter().rev();
+            values.extend(classes.copied().zip(fact.values.iter().rev().copied()));
+        }
+        values.into_iter().all(|(other, value)| {
+            let may_be_inside =
+                other != class && self.rules.with_inner_classes([other]).contains(&class);
+            (other != class || value.integer().is_some()) && !(may_be_inside && has_symbol(value))
+        })
     }
 
     /// Returns the views whose last column is a count, with that as their value.
@@ -310,4 +330,9 @@ impl Quiescence<'_, '_, '_> {
             }
         }
     }
+}
+
+fn has_symbol(value: Value) -> bool {
+    value.symbol().is_some()
+        || value.compound().is_some_and(|it| it.parts().iter().copied().any(has_symbol))
 }

@@ -7,6 +7,7 @@
 use super::{Builder, Condition, Literal, NEGATION_COST, ROLE_COST};
 use crate::cubes::{self, Aspect, Cube, NumericFacts, RelationAspect};
 use crate::guess::generalize::is_recursion;
+use crate::guess::generalize::prices::Prices;
 use crate::guess::{BadState, Vocabulary};
 use crate::translate::STAMP;
 use dedalus::program::Comparator::{self, Eq, Ge, Gt, Le, Lt};
@@ -26,9 +27,8 @@ const VAGUENESS_COST: usize = 4;
 /// The further cost of a variable that the atom has twice.
 const REPETITION_COST: usize = 2;
 
-/// The further cost of a column that is an integer constant, or is compared with a variable. An
-/// atom has at most one such column.
-const COMPARISON_COST: usize = 3;
+/// The further cost of a column that a variable bounds.
+const BOUND_COST: usize = 3;
 
 /// The further cost of comparing when a message was sent.
 const STAMP_COST: usize = 1;
@@ -108,6 +108,7 @@ pub(super) fn negation(
 struct SlotOption {
     slot: Slot,
     cost: usize,
+    /// Whether it computes, or is an integer. An atom has at most one such column.
     is_comparison: bool,
 }
 
@@ -181,8 +182,10 @@ impl<'b> Builder<'b> {
         let is_role = self.rules.is_role(table.1);
         let index = self.conditions.tables.len();
         self.conditions.tables.push((table, is_role));
+        let is_view = table.0 == Aspect::Kept && !self.rules.is_stored(table.1);
+        let least = NEGATION_COST + if is_view { Prices::of(self.context).view } else { 0 };
         for PartialRow { slots, cost, .. } in rows {
-            let mut cost = if is_role && cost == 0 { ROLE_COST } else { NEGATION_COST + cost };
+            let mut cost = if is_role && cost == 0 { ROLE_COST } else { least + cost };
             if state.vocabulary == Vocabulary::Free && self.is_vague(table, &slots) {
                 cost += VAGUENESS_COST;
             }
@@ -195,7 +198,7 @@ impl<'b> Builder<'b> {
     fn is_vague(&self, table: RelationAspect, slots: &[Slot]) -> bool {
         let columns = &slots[..self.rules[table.1].sorts.len()];
         let bound = Vec::from_iter(columns.iter().positions(|&slot| slot != Slot::Any));
-        bound.len() < columns.len() && self.samples.is_ambiguous(table, &bound)
+        bound.len() < columns.len() && self.samples.is_ambiguous(table, &bound, columns.len())
     }
 
     /// Returns the ways to fill a column, the more specific ones first.
@@ -223,6 +226,7 @@ impl<'b> Builder<'b> {
             return vec![SlotOption::plain(self.constant_slot(constants[0]), 0)];
         }
 
+        let prices = Prices::of(self.context);
         let mut options = Vec::new();
         for &variable in variables.iter().filter(|&&variable| self.may_equal(variable, seen)) {
             options.push(SlotOption::plain(Slot::Variable(variable), 0));
@@ -232,7 +236,7 @@ impl<'b> Builder<'b> {
             let slot = self.constant_slot(value);
             options.extend(match value {
                 Value::Int(_) if state.vocabulary == Vocabulary::History => None,
-                Value::Int(_) => Some(SlotOption::comparison(slot, COMPARISON_COST)),
+                Value::Int(_) => Some(SlotOption::comparison(slot, prices.integer)),
                 _ => Some(SlotOption::plain(slot, 0)),
             });
         }
@@ -250,14 +254,14 @@ impl<'b> Builder<'b> {
             return options;
         }
         for variable in variables {
-            let mut slots = Vec::new();
             if is_number {
-                slots.extend([Slot::Successor(variable), Slot::Predecessor(variable)]);
+                let slots = [Slot::Successor(variable), Slot::Predecessor(variable)];
+                options.extend(slots.map(|slot| SlotOption::comparison(slot, prices.successor)));
             }
             if !is_view && class != self.rules.node_class {
-                slots.extend([Gt, Lt, Ge, Le].map(|order| Slot::Bounded(order, variable)));
+                let slots = [Gt, Lt, Ge, Le].map(|order| Slot::Bounded(order, variable));
+                options.extend(slots.map(|slot| SlotOption::comparison(slot, BOUND_COST)));
             }
-            options.extend(slots.into_iter().map(|it| SlotOption::comparison(it, COMPARISON_COST)));
         }
         options
     }
