@@ -61,7 +61,7 @@ impl SymbolicRun<'_> {
                     axioms.push(tuple_axiom(function));
                     axioms.extend(tuples_are_no_constants(function, &functions, &rules.constants));
                 }
-                Some("set") => axioms.extend(set_literal_axioms(function)),
+                Some("set") => axioms.extend(set_literal_axioms(function, &functions)),
                 _ => {}
             }
         }
@@ -267,7 +267,10 @@ fn tuples_are_no_constants(
 }
 
 /// States that a set such as `{X, Y}` has the listed elements, and no others.
-fn set_literal_axioms(constructor: &FunctionSymbol) -> Vec<Axiom> {
+fn set_literal_axioms(
+    constructor: &FunctionSymbol,
+    functions: &BTreeSet<FunctionSymbol>,
+) -> Vec<Axiom> {
     let set = apply_to_variables(constructor, "x");
     let listed = set.parts();
     let contains = |element: &SmtTerm| maps::is_in(element, &set);
@@ -281,7 +284,9 @@ fn set_literal_axioms(constructor: &FunctionSymbol) -> Vec<Axiom> {
     let has_listed = SmtTerm::all(listed.iter().map(contains).chain(bounds));
     let name = format!("lists-have-elements.{}", constructor.name);
     // A constant has a value in every model, so `{}` would not always be matched.
-    let triggers = if listed.is_empty() { &[][..] } else { &[&set] };
+    let is_measured =
+        functions.iter().any(|it| base_name(it) == Some("size") && it.parameters == [set.sort()]);
+    let triggers = if listed.is_empty() && is_measured { &[][..] } else { &[&set] };
     let mut axioms = vec![unconditional(name, triggers, has_listed)];
 
     if let Some(sort) = constructor.parameters.first() {

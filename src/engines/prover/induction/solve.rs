@@ -118,7 +118,9 @@ impl Induction<'_, '_> {
             let has_few = few.len() < axioms.len();
             let frugal = |axioms| PortfolioEntry { axioms, share: 2, stride: Stride::FRUGAL };
             portfolio.splice(..0, has_few.then(|| frugal(few)));
-            portfolio.insert(0, PortfolioEntry { share: 4, ..frugal(axioms) });
+            // The first entry may go on from a shorter try, and is then the likeliest to win.
+            let share = if self.looks_nearby() { 4 } else { 2 };
+            portfolio.insert(0, PortfolioEntry { share, ..frugal(axioms) });
         }
         portfolio
     }
