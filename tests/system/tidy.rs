@@ -91,8 +91,8 @@ const ABSENCES: &[Absence] = &[
     },
     Absence {
         of: &["engines/prover/"],
-        // The audit is where one checks the other.
-        except: &["prover/audit"],
+        // The audit is where one checks the other. A draft runs states, but proves nothing.
+        except: &["prover/audit", "prover/guess/draft"],
         absent: &["program::scalar", "eval::scalar", "eval::naive"],
         reason: "proofs share no evaluator with the search, so that each can check the other",
     },

@@ -16,10 +16,11 @@
 //! | confluence, for a certificate | catch-up instead of polarity | [`REPLACEMENT_WORK`] |
 //!
 //! On the route, an attempt with guesses drafts the missing lemmas, and any other the routine ones.
+//! Guesses there get shares of what is left of [`ProofLimits::route_total`].
 //!
 //! The [`ProofLimits`] of an attempt are fixed. Only [`ProofLimits::route_total`] counts all work
-//! on the route, and [`ProofLimits::total`] all other work. No [`Share`] depends on these two, so
-//! they cut an attempt short without changing its course.
+//! on the route, and [`ProofLimits::total`] all other work. Off the route, no [`Share`] depends on
+//! these two, so they cut an attempt short without changing its course.
 
 use semantics::mechanism::Mechanisms;
 use smt::instantiation::QueryLimits;

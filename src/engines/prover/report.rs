@@ -6,7 +6,7 @@ use crate::claims::ConfluenceClaim::{Ever, Late};
 use crate::claims::{ClaimEvidence, ClaimId, Outline, Progress, ProofClaim, ProofPart, RuleName};
 use crate::context::Context;
 use crate::counterexample::{self, CandidateCounterexample};
-use crate::cubes;
+use crate::cubes::{self, Cube};
 use crate::guess::is_routine;
 use crate::induction::lemmas::HintStatus;
 use crate::meter::Meter;
@@ -275,10 +275,20 @@ fn summarize_proof(
 
 /// Returns the guesses that are proved, whether or not a goal is.
 fn drafted_lemmas(prover: &Prover<'_>) -> Vec<String> {
+    // A lemma is of no use if it rests on one that can neither be written nor be guessed again.
+    let Prover { context, guesser, .. } = prover;
+    let can_be_saved = |cube: &Cube| {
+        cubes::is_writable(cube, context.program, &context.rules)
+            || is_routine(context, cube)
+            || guesser.routine.as_deref().unwrap_or_default().contains(cube)
+    };
     let of_system = |progress: &Progress| {
-        let (cubes, ordered) = (progress.cubes.clone(), progress.ordered.clone());
-        let outline =
-            Outline { cubes, ordered, parts: progress.proved_parts(), ..Outline::default() };
+        let mut progress = progress.clone();
+        let Progress { proofs, cubes, .. } = &mut progress;
+        proofs.retain(|part, _| part.cube_number().is_none_or(|it| can_be_saved(&cubes[&it])));
+        let parts = progress.proved_parts();
+        let Progress { cubes, ordered, .. } = progress;
+        let outline = Outline { cubes, ordered, parts, ..Outline::default() };
         describe_guessed_invariants(prover, &outline)
     };
     prover.ledger.progress.values().flat_map(of_system).unique().collect()

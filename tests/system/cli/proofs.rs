@@ -197,3 +197,21 @@ fn the_effort_cuts_the_route_at_the_same_lemma_on_any_number_of_threads() {
     assert_eq!(alone["hints"], together["hints"]);
     assert_eq!(alone["statistics"]["proof_work"], together["statistics"]["proof_work"]);
 }
+
+/// The solver's counterexamples alone do not lead to this proof, and it needs the unread `busy`.
+#[test]
+#[ignore = "slow"]
+fn a_draft_from_damaged_states_proves_an_outcome_and_its_certificate_is_accepted() {
+    let files = ["freeze-after.ded", "lemmas/freeze-after.ded"]
+        .map(|name| format!("benchmarks/proofs/outcomes/{name}"));
+    let directory = directory();
+    let certificate = directory.path().join("proof");
+    let arguments = ["prove", &files[0], &files[1]];
+    let certificate = certificate.to_str().expect("UTF-8");
+
+    let output = watershed(&[&arguments[..], &["--certificate", certificate]].concat());
+    assert_eq!(output.code, Some(0), "{output:#?}");
+    assert!(output.stdout.contains("kept busy("), "{}", output.stdout);
+    let recheck = watershed(&[&arguments[..], &["--recheck", certificate]].concat());
+    assert_eq!(recheck.code, Some(0), "{recheck:#?}");
+}

@@ -1,7 +1,7 @@
 //! Drafts an invariant for the goals at rest from simulation alone, before the solver is asked.
 //!
 //! 1. [`hunt`] samples the reachable states of many small instances.
-//! 2. It [damages](damage) one of them, and [runs](runs) the result. That state is *harmful* if it
+//! 2. It [damages](damage) one of them, and [`runs`] the result. That state is *harmful* if it
 //!    satisfies all lemmas so far, but a step violates one, or a fair run ends without its goals.
 //! 3. Each harmful state is [generalized](super::generalize) to some cheap cubes. The one that
 //!    excludes the most harmful states for its cost becomes a lemma.

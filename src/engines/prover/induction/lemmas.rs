@@ -6,7 +6,7 @@
 //! 1. Simulated states show which lemmas are false.
 //! 2. The others are tried on all threads. Each gets its own solver and a fixed amount of work, so
 //!    the result does not depend on the number of threads.
-//! 3. Those that are left get the help of guesses, one after the other.
+//! 3. Those that are left get the help of a draft and of guesses, one after the other.
 //! 4. If the solver has only given up, it gets a share of the work that remains.
 
 use super::{Induction, Obligation};

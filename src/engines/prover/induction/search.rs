@@ -170,7 +170,7 @@ impl Induction<'_, '_> {
         guess.is_some()
     }
 
-    /// A draft probably has all that a part needs, so this looks further before anything is guessed.
+    /// A draft probably has all that a part needs, so this looks further before any other guess.
     /// Returns whether that has proved the part, and otherwise keeps the better counterexample.
     fn trust_draft(&mut self, part: ProofPart, open: &mut OpenObligation) -> bool {
         if self.work_for_guesses == 0 || self.prover.guesser.drafted().is_empty() {
@@ -435,7 +435,7 @@ impl Induction<'_, '_> {
         self.outline.parts.len() > count
     }
 
-    /// Assumes the cubes that simulation alone suggests for a stated outcome, if guesses are allowed.
+    /// Assumes the cubes that simulation suggests for a stated outcome, if guesses are allowed.
     pub(crate) fn add_draft(&mut self) {
         if !self.prover.meter.may_guess() || self.context.program.outcomes.is_empty() {
             return;

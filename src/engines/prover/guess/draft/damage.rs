@@ -6,7 +6,7 @@
 //! ones in several places.
 
 use super::worlds::{Item, Place, State, Worlds};
-use crate::cubes::{Aspect, CubeMatcher, NumericFacts, Operand, RelationAspect};
+use crate::cubes::{Aspect, CubeMatcher, Destructor, NumericFacts, Operand, RelationAspect};
 use crate::translate::{ClassIndex, ClausalProgram, ValuePart};
 use dedalus::program::{Fact, NodeId, RelationId, Value};
 use indexmap::IndexSet;
@@ -51,7 +51,7 @@ impl Domains {
 /// Returns the fields of a tuple or the elements of a set, with their classes.
 fn parts_of(rules: &ClausalProgram, class: ClassIndex, value: Value) -> Vec<(ClassIndex, Value)> {
     let fields = value.fields().unwrap_or_default();
-    let places = ValuePart::read_by(crate::cubes::Destructor::Fields, fields.len());
+    let places = ValuePart::read_by(Destructor::Fields, fields.len());
     let elements =
         value.elements().unwrap_or_default().iter().map(|it| (ValuePart::SetElement, it));
     let parts = places.into_iter().zip(fields).chain(elements);
