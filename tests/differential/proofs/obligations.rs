@@ -25,7 +25,8 @@ const PARTS: &[(&str, &str)] = &[
     (
         "CUT_SHORT",
         "nodes a; finally never bad; keep r; s(#a, x); e(#a, x, y); e(#a, y, z); w(X) :- s(X);
-         w(Y) :- w(X), e(X, Y); r(X)@next :- s(X); n(count<X>) :- r(X); bad() :- w(X), notin r(X);
+         w(Y) :- w(X), e(X, Y); r(X)@next :- s(X); n(count<X>) :- r(X);
+         bad() :- w(X), notin r(X), s(_);
          r(Y)@next :- r(X), e(X, Y), n(N), N < 40; lemma never kept r(#N, _), notin node(N);",
     ),
     ("TICKS", "timer t; up(#a); t()@async :- up();"),
