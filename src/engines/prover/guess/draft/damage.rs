@@ -175,7 +175,9 @@ impl Damage<'_, '_> {
         let key = program.keys.iter().find(|key| key.relation == new.relation);
         let cell = program.relation(new.relation).lattice.as_ref().map(|_| 0..new.values.len() - 1);
         let columns = cell.map(Vec::from_iter).or_else(|| Some(key?.columns.clone()));
-        if let Some(columns) = columns.filter(|_| item.place == Place::Kept) {
+        if item.place == Place::Kept
+            && let Some(columns) = columns
+        {
             state.items.retain(|old| {
                 let fact = &facts[old.fact];
                 (old.node, old.place, fact.relation) != (item.node, Place::Kept, new.relation)
@@ -195,9 +197,9 @@ impl Damage<'_, '_> {
     /// Returns an item with another value in one column, or at another node.
     fn altered(&mut self, state: &State, mut item: Item) -> Option<Item> {
         let mut fact = self.worlds.facts[item.fact].clone();
-        let Some(column) =
-            (0..fact.values.len()).choose(self.random).filter(|_| self.random.random_ratio(4, 5))
-        else {
+        let column = (0..fact.values.len()).choose(self.random);
+        let changes_node = column.is_none() || !self.random.random_ratio(4, 5);
+        let (Some(column), false) = (column, changes_node) else {
             let node = self.worlds.program(state).node_ids().choose(self.random)?;
             match &mut item.place {
                 Place::Message { from, .. } if self.random.random() => *from = node,
@@ -282,8 +284,11 @@ impl Damage<'_, '_> {
         {
             let mut elements = elements.to_vec();
             elements.retain(|_| self.random.random_ratio(3, 4));
-            let added = self.domains.choose(inner, self.random).filter(|_| self.random.random());
-            elements.extend(added.and_then(|element| self.value_near(inner, element)));
+            if let Some(element) = self.domains.choose(inner, self.random)
+                && self.random.random()
+            {
+                elements.extend(self.value_near(inner, element));
+            }
             return Value::set(elements).ok();
         }
 

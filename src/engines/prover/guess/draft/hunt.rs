@@ -105,7 +105,8 @@ impl<'p> Hunter<'p> {
             if hunter.worlds.work >= max_work || context.budget.check().is_err() {
                 break;
             }
-            let base = latest.as_ref().filter(|_| seed % WALK_LENGTH > 0);
+            let starts_over = seed.is_multiple_of(WALK_LENGTH);
+            let base = if starts_over { None } else { latest.as_ref() };
             let instance = match (base, seed / WALK_LENGTH % 4) {
                 (Some((base, _)), _) => generator.neighbor(base, &mut hunter.random),
                 (None, 1) => generator.tiny(seed),
