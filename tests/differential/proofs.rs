@@ -314,7 +314,9 @@ fn compare_family(sample: fn(u64) -> Sample, work: u64, kind: &str, share: u64) 
         )
         .map_err(|wrong| format!("seed {seed}: {wrong}"))
     };
-    let results: Result<Vec<_>, String> = parallel_seeds(seeds::size(24, 400)).map(check).collect();
+    let seeds = seeds::range(seeds::count(seeds::size(24, 400)));
+    let distinct = Vec::from_iter(seeds.unique_by(|&seed| sample(seed).text));
+    let results: Result<Vec<_>, String> = distinct.into_par_iter().map(check).collect();
     let results = results.unwrap_or_else(|wrong| panic!("{wrong}"));
     let mut counts = BTreeMap::new();
     results.iter().flatten().for_each(|&kind| *counts.entry(kind).or_insert(0) += 1);

@@ -213,8 +213,8 @@ impl Metered for Induction<'_, '_> {
 /// Returns the queries that prove a claim with this outline, or `None` if it cannot have such a
 /// proof. `follow` requires the obligations of the rule, and returns whether they imply the claim.
 ///
-/// The outline comes from a certificate, so it is not trusted, and its [`order`](Outline::order) is
-/// filled in here.
+/// The outline comes from a certificate, so it is not trusted, and its
+/// [assumptions](Outline::assumptions) are filled in here.
 pub(crate) fn outlined_queries(
     prover: &mut Prover<'_>,
     claim: ClaimId,
@@ -249,7 +249,7 @@ pub(crate) fn outlined_queries(
             induction.expect_query(&obligation);
         }
     }
-    outline.order = induction.outline.order;
+    outline.assumptions = induction.outline.assumptions;
     induction.expected_queries
 }
 
@@ -515,7 +515,7 @@ impl<'i, 'p> Induction<'i, 'p> {
 
         let outline = &mut self.outline;
         outline.plan = plan;
-        outline.order = None;
+        outline.assumptions.clear();
         outline.needs.clear();
         outline.parts.retain(|part| part.is_reached());
         let numbers = Vec::from_iter(outline.parts.iter().filter_map(|part| part.cube_number()));

@@ -11,7 +11,8 @@
 //! 1. It is the [source](AxiomSource::Assumption) of an axiom.
 //! 2. It says that a predicate is shared, which the translation builds into that predicate and
 //!    into all views of it. So it counts whenever a claim or an axiom depends on the predicate.
-//! 3. It is an order of deliveries that spares some updates from having to commute.
+//! 3. A rule notes it in its outline: an order of deliveries that spares some updates from having
+//!    to commute, or that the bounds of a cursor are integers.
 //! 4. It says that inputs end, which every rule about fair runs takes for granted.
 
 use crate::claims::{ClaimEntry, ClaimEvidence, ClaimId, Ledger, Outline, ProofClaim, RuleName};
@@ -251,7 +252,7 @@ impl<'s> Support<'s> {
             }
         }
 
-        assumptions.extend(self.claims.values().filter_map(|it| it.outline.order.clone()));
+        assumptions.extend(self.claims.values().flat_map(|it| it.outline.assumptions.clone()));
         if self.needs_fairness() {
             // Each claim about fair runs takes for granted that the `may` rules with a limit stop.
             let inputs = program.environment.inputs.iter();

@@ -432,6 +432,16 @@ const MUTANTS: &[(&str, &str)] = &[
         "nodes a; finally never bad; table n(-> x); n(#a, 0)@1; limit(#a, none);
          bad(X) :- n(X), limit(L), X < L; n(X + 1)@next :- bad(X); // infinite",
     ),
+    (
+        "integer bounds",
+        "nodes a; finally never bad; table n(-> x); n(#a, 0)@1; boss(#a);
+         bad(#N, X) :- n(#N, X), boss(#N), X < N; n(X + 1)@next :- bad(X); // infinite",
+    ),
+    (
+        "integer bounds",
+        "nodes a; finally never bad; table n(-> x); n(#a, 0)@1; limit(#a, ((1, 2), 3));
+         bad(X) :- n(X), limit((L, _)), X < L; n(X + 1)@next :- bad(X); // infinite",
+    ),
     ("only at rest", "CUT_SHORT // guesses, infinite"),
     ("earlier at rest", "CUT_SHORT // guesses, infinite"),
 ];

@@ -36,16 +36,16 @@ const CURSORS: &str = "nodes a; finally never bad; d(#a, 0); d(#a, 1); high(#a, 
 table c(-> i); c(#a, 0)@1;
 ADVANCE
 seen(I)@next :- c(I), d(I);
-prefix(0) :- d(0);
-prefix(J) :- prefix(I), J == I + 1, d(J);
+prefix(FIRST) :- d(0);
+prefix(J) :- prefix(I), STRIDE, d(J);
 bad() :- ABOUT_CURSOR;
-lemma never kept c(#N, _), notin node(N);";
+lemma never kept c(#N, _), notin node(N); GUESSING";
 
 const FLOODS: &str = "nodes a; output r = w; keep r; s(#a, x); e(#a, x, y); e(#a, y, z); d(#a, y);
 w(X) :- s(X);
 w(Y) :- w(X), e(X, Y) FILTER;
 r(X)@next :- s(X);
-SPREAD :- r(X), e(X, Y) FILTER;";
+SPREAD :- r(X), e(X, Y) FILTER; // guesses";
 
 const CHOICES: &[(&str, &[&str])] = &[
     ("KEYS", &["", "key low(_), high(_);"]),
@@ -67,7 +67,7 @@ const CHOICES: &[(&str, &[&str])] = &[
             "upto(T), T < M, notin upto(T + 1)",
         ],
     ),
-    ("DISJOINT", &["", "assume never p(X), q(X);"]),
+    ("DISJOINT", &["", "assume never p(X), q(X);", "assume never p(X), q(X), X > 0;", "key q(_);"]),
     (
         "UNION",
         &[
@@ -86,6 +86,10 @@ const CHOICES: &[(&str, &[&str])] = &[
             "np(P), nq(Q), nu(U), U RELATION P - Q",
             "np(P), nq(Q), nu(U), U + Q RELATION P + 1",
             "np(P), nu(U), U RELATION P + size({X for q(X)})",
+            "np(P), nu(U), U RELATION P + size({X for q(X), notin p(X)})",
+            "np(P), nu(U), P RELATION U + size({X for p(X), notin u(X)})",
+            "np(P), nq(Q), nu(U), U + size({X for p(X), q(X)}) RELATION P + Q",
+            "np(P), nq(Q), nu(U), U + 1 RELATION P + Q",
         ],
     ),
     ("RELATION", &["<", "<", "<=", "!=", ">", ">", ">="]),
@@ -135,6 +139,9 @@ const CHOICES: &[(&str, &[&str])] = &[
             "d(I), I >= 0, notin seen(I)",
         ],
     ),
+    ("FIRST", &["0", "0", "1"]),
+    ("STRIDE", &["J == I + 1", "J == I + 1", "J == I + 2"]),
+    ("GUESSING", &["", "", "", "", "", "", "", "// guesses"]),
     (" FILTER", &["", "", ", d(Y)", ", notin e(Y, X)"]),
     ("SPREAD", &["r(Y)@next", "r(Y)@async", "r(X)@next"]),
 ];
@@ -144,15 +151,14 @@ pub fn sample(seed: u64) -> Sample {
     let random = &mut ChaCha8Rng::seed_from_u64(seed);
     loop {
         let families = [RANGES, RANGES, RANGES, SUMS, SUMS, TUPLES, TUPLES, SEALS, CURSORS, FLOODS];
-        let family = pick(&families, random);
-        let mut text = family.to_string();
+        let mut text = pick(&families, random).to_string();
         for (word, options) in CHOICES {
             while text.contains(word) {
                 text = text.replacen(word, pick(options, random), 1);
             }
         }
+        let guesses = text.ends_with("// guesses");
         if let Some(sample) = Sample::read(text, FaultOptions::default()) {
-            let guesses = [CURSORS, FLOODS].contains(&family);
             return Sample { guesses, is_audited: random.random_ratio(1, 8), ..sample };
         }
     }

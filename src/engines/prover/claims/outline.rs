@@ -48,9 +48,9 @@ impl ProofPart {
 pub(crate) struct Outline {
     /// For the rule of commuting updates, the index of the plan.
     pub plan: usize,
-    /// The order of deliveries on which that rule relies.
+    /// What the rule relies on although no axiom says it, such as an order of deliveries.
     #[serde(skip)]
-    pub order: Option<ProofAssumption>,
+    pub assumptions: BTreeSet<ProofAssumption>,
     /// For the rule of quiescence, the indices of the measures by which the state settles.
     pub measures: Option<Vec<usize>>,
     /// If that rule has shown the goal at rest first, the measures for a state that has settled.

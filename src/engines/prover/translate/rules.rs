@@ -378,6 +378,8 @@ pub enum ProofAssumption {
     InputLimit(usize),
     /// The `may` rule with this index is applied finitely often, so it could have any other limit.
     FiniteInputs(usize),
+    /// The values up to which a cursor rises are integers. This has the name of its table, quoted.
+    IntegerBounds(String),
 }
 
 /// What an assumption says, in terms of predicates.

@@ -391,6 +391,9 @@ fn describe_assumption(
                 counted(limit.into(), "time")
             )
         }
+        ProofAssumption::IntegerBounds(table) => {
+            format!("the values that bound {table} are integers")
+        }
         ProofAssumption::FiniteInputs(index) => {
             format!(
                 "may {} applies finitely often",

@@ -57,7 +57,7 @@ impl Attempt<'_, '_, '_> {
         {
             self.require_swap_with(new, old, rival)?;
         }
-        self.induction.outline.order = Some(ProofAssumption::Causal);
+        self.induction.outline.assumptions.insert(ProofAssumption::Causal);
         Ok(())
     }
 

@@ -109,7 +109,7 @@ impl Attempt<'_, '_, '_> {
                 .or_else(|Unproved| self.require_sends_to_self(SendsToSelf::Always))?;
         }
         self.require_swap(Pairs::Unordered)?;
-        self.induction.outline.order = Some(ProofAssumption::Fifo);
+        self.induction.outline.assumptions.insert(ProofAssumption::Fifo);
         Ok(())
     }
 

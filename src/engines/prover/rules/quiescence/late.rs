@@ -13,7 +13,7 @@ use crate::induction::{Induction, Obligation};
 use crate::system::Version::{self, After, Before};
 use crate::translate::{
     ClauseBody, ClauseLiteral, NormalClause, PredicateId, PredicateKind, PredicateSet,
-    numbered_variables, precedes, predicate_of, propagate_emptiness,
+    ProofAssumption, numbered_variables, precedes, predicate_of, propagate_emptiness,
 };
 use dedalus::plant_bug;
 use dedalus::program::cube::RankRule;
@@ -117,6 +117,12 @@ impl Quiescence<'_, '_, '_> {
         self.induction.require_all(obligations).then_some(())?;
 
         tracing::debug!(query.title, "found a measure");
+        if let Activity::Gains(set) = activity
+            && set.is_cursor
+        {
+            let assumption = ProofAssumption::IntegerBounds(set.name.clone());
+            self.induction.outline.assumptions.insert(assumption);
+        }
         self.late.query = query;
         self.late.excluded.push(activity.clone());
         self.late.excluded.extend(activity.consequence());

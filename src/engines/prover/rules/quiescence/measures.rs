@@ -11,16 +11,16 @@
 //! Such a set is infinite, so even if it shrinks, its values need the side condition.
 //!
 //! A *cursor* is such a value that only rises, and only while it is at most a constant above some
-//! value of the instance, or of a table that has settled. These have finitely many values, so an
-//! integer bound stops it. A symbol would not, but then the cursor exceeds 64 bits, and proofs
-//! leave out such runs. So the proof says nothing about an input with such a symbol: it names this
-//! condition, and is refused if the program's own instance breaks it. `check` does not leave out
-//! those runs, so only `prove` has cursors.
+//! value of the instance, or of a table that has settled. These have finitely many values, so they
+//! stop it if they are integers. Any other value is above all integers. So the theorem
+//! [assumes](crate::ProofAssumption::IntegerBounds) that there is none, and is refused if the rules
+//! or the program's own instance may have one. `check` makes no such assumption, so only `prove`
+//! has cursors.
 
 use super::Quiescence;
 use crate::cubes::{self, Aspect, Cube, Operand};
 use crate::translate::{
-    AggregateKind, ClassIndex, PredicateId, PredicateKind, predicate_of, with_location,
+    AggregateKind, ClassIndex, PredicateId, PredicateKind, ValuePart, predicate_of, with_location,
 };
 use dedalus::plant_bug;
 use dedalus::program::cube::RankRule;
@@ -251,10 +251,25 @@ impl Quiescence<'_, '_, '_> {
             let classes = self.rules.predicates[fact.relation].classes.iter().rev();
             values.extend(classes.copied().zip(fact.values.iter().rev().copied()));
         }
-        values.into_iter().all(|(other, value)| {
-            let may_be_inside =
-                other != class && self.rules.with_inner_classes([other]).contains(&class);
-            (other != class || value.integer().is_some()) && !(may_be_inside && has_symbol(value))
+        class != self.rules.node_class
+            && values.into_iter().all(|(outer, value)| self.puts_only_integers(value, outer, class))
+    }
+
+    /// Whether a value of the class `outer` adds nothing but integers to `class`, at any depth.
+    fn puts_only_integers(&self, value: Value, outer: ClassIndex, class: ClassIndex) -> bool {
+        if outer == class {
+            return value.integer().is_some();
+        }
+        let mut places = self.rules.compounds.get(&outer).into_iter().flatten();
+        places.all(|(&place, &inner)| {
+            let parts = match (place, value.fields()) {
+                (ValuePart::TupleField { arity, index }, Some(fields)) if fields.len() == arity => {
+                    &fields[index..=index]
+                }
+                (ValuePart::TupleField { .. }, _) | (_, Some(_)) => &[],
+                (_, None) => value.compound().map_or(&[][..], |it| it.parts()),
+            };
+            parts.iter().all(|&part| self.puts_only_integers(part, inner, class))
         })
     }
 
@@ -330,9 +345,4 @@ impl Quiescence<'_, '_, '_> {
             }
         }
     }
-}
-
-fn has_symbol(value: Value) -> bool {
-    value.symbol().is_some()
-        || value.compound().is_some_and(|it| it.parts().iter().copied().any(has_symbol))
 }

@@ -332,8 +332,7 @@ impl Quiescence<'_, '_, '_> {
 /// Returns the name of the set that a measure is about.
 fn subject(measure: &Activity) -> Option<String> {
     let (Activity::Gains(set) | Activity::Loses(set)) = measure else { return None };
-    let condition = if set.is_cursor { " up to an integer bound" } else { "" };
-    Some(format!("{}{condition}", set.name))
+    Some(set.name.clone())
 }
 
 /// Whether a set has a row in one simulated state for which no row in another stands.

@@ -153,7 +153,7 @@ crate::define_codes! {
          Usually, a declaration such as\n\
          `never` is missing, or the head is misspelled, \
          and either can hide a bug. If the relation is only there to\n\
-         be seen in traces, write `// allow: W0213` at the rule.\n\n\
+         be seen in traces or used by drafted lemmas, write `// allow: W0213` at the rule.\n\n\
          wrong:  never low;         n(#a, 1);   low() :- n(N), N < 0;   high() :- n(N), N > 9;\n\
          right:  never low, high;   n(#a, 1);   low() :- n(N), N < 0;   high() :- n(N), N > 9;";
 
