@@ -59,6 +59,8 @@ pub enum Remark {
     Undecided,
     /// That state has facts of a recursive view, whose derivations the solver was still following.
     UnfinishedDerivation,
+    /// It has counts, which may not match its facts.
+    Counts,
 }
 
 /// What a failed proof lacks.
@@ -108,7 +110,10 @@ impl CandidateCounterexample {
     pub fn canceled_timers(&self) -> impl Iterator<Item = RelationId> {
         self.remarks.iter().filter_map(|remark| match remark {
             Remark::CanceledTimer(timer) => Some(*timer),
-            Remark::HoldsAtRest | Remark::Undecided | Remark::UnfinishedDerivation => None,
+            Remark::HoldsAtRest
+            | Remark::Undecided
+            | Remark::UnfinishedDerivation
+            | Remark::Counts => None,
         })
     }
 

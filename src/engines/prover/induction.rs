@@ -40,6 +40,7 @@
 //! | Module | Purpose |
 //! |---|---|
 //! | [`queries`] | the obligations of a cube, and the axioms for an obligation |
+//! | [`selection`] | which of those axioms the solver gets, and in which order |
 //! | [`derivation`] | induction on the order of lemmas, and on the derivations of a view |
 //! | [`lemmas`] | checks the lemmas that the user wrote |
 //! | [`search`] | the loop that asks the solver, and adds and drops cubes |
@@ -54,6 +55,7 @@ mod guesses;
 pub(crate) mod lemmas;
 mod queries;
 mod search;
+mod selection;
 mod solve;
 mod story;
 
@@ -232,7 +234,8 @@ pub(crate) fn outlined_queries(
         return None;
     }
 
-    let mut induction = Induction::start_with(prover, Some(claim), outline.has_spare_views)?;
+    let mut induction =
+        Induction::start_with(prover, Some(claim), outline.has_spare_views, outline.shares_views)?;
     let cubes_fit = outline.cubes.values().all(|cube| induction.system.can_express(cube));
     if !cubes_fit || !outline.is_well_formed() {
         return None;
@@ -319,13 +322,14 @@ impl<'i, 'p> Induction<'i, 'p> {
     /// all that earlier proofs have found.
     pub(crate) fn start(prover: &'i mut Prover<'p>, claim: Option<ClaimId>) -> Option<Self> {
         let Context { program, limits, .. } = prover.context;
-        Self::start_with(prover, claim, limits.guesses && !program.outcomes.is_empty())
+        Self::start_with(prover, claim, limits.guesses && !program.outcomes.is_empty(), true)
     }
 
     fn start_with(
         prover: &'i mut Prover<'p>,
         claim: Option<ClaimId>,
         wants_spare_views: bool,
+        shares_views: bool,
     ) -> Option<Self> {
         let Context { program, rules, .. } = prover.context;
         let ledger = &prover.ledger;
@@ -336,7 +340,7 @@ impl<'i, 'p> Induction<'i, 'p> {
         let progress = match ledger.progress.get(&tables) {
             Some(progress) => progress.clone(),
             None => {
-                let system = SymbolicSystem::new(program, rules, &tables)?;
+                let system = SymbolicSystem::new(program, rules, &tables, shares_views)?;
                 Progress::new(Arc::new(system))
             }
         };
@@ -357,6 +361,7 @@ impl<'i, 'p> Induction<'i, 'p> {
 
         let mut induction = Induction::new(prover, tables, progress);
         induction.outline.has_spare_views = !spare.is_empty();
+        induction.outline.shares_views = shares_views;
         for cube in seeds {
             induction.assume(cube);
         }
@@ -573,6 +578,19 @@ impl<'i, 'p> Induction<'i, 'p> {
             }
         }
         self.outline.parts.contains(&part)
+    }
+
+    /// Takes the latest obligation for granted although it has failed, so that the next ones can be
+    /// tried. It has no proof, so [no evidence](Self::into_evidence) can result. Returns `None` if
+    /// a certificate is being checked, which gets no such help.
+    pub(crate) fn grant_latest(&mut self) -> Option<()> {
+        if self.is_checking_certificate() {
+            return None;
+        }
+        let part = ProofPart::Required(self.required.len() - 1);
+        self.proofs.remove(&part);
+        self.outline.parts.insert(part);
+        Some(())
     }
 
     /// Returns `roots` and all parts that their proofs so far rest on, breadth first.

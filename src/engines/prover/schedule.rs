@@ -89,6 +89,7 @@ impl<'p> Schedule<'p> {
         self.shorten_after_failure();
         SafetySearch::new(&mut self.prover, &goals).prove_as_stated();
         self.finish_route(&goals);
+        self.catch_up_after_failure();
         self.shorten_after_failure();
         let agreement = self.try_other_rules(&goals);
         self.meter().allowance.total = limits.total;

@@ -23,11 +23,12 @@ use crate::encoding::{
 };
 use crate::translate::sorts::overloaded;
 use crate::translate::{
-    AggregateKind, ArrivalKind, ClausalProgram, ClauseAtom, ClauseLiteral, PredicateId,
-    PredicateKind, PredicateSet, PredicateStructure, TimeDomain, Views, basis, nullary,
-    predicate_of,
+    AggregateKind, ArrivalKind, ClausalProgram, ClauseAtom, ClauseLiteral, NormalClause,
+    PredicateId, PredicateKind, PredicateSet, PredicateStructure, TimeDomain, Views, basis,
+    nullary, predicate_of,
 };
 use Version::{After, Before, Start};
+use dedalus::graph::reachable;
 use dedalus::program::Program;
 use smt::terms::{AxiomSource, SmtOperator, SmtTerm};
 use std::collections::{BTreeMap, BTreeSet};
@@ -116,11 +117,13 @@ pub(crate) struct SymbolicSystem {
 
 impl SymbolicSystem {
     /// Returns the system for all that some tables depend on, or `None` if that includes `crashed`,
-    /// or an aggregate over history in a history rule.
+    /// or an aggregate over history in a history rule. With `shares_views`, the step reads the
+    /// [undisturbed](Self::undisturbed_views) views from the state, instead of deriving them again.
     pub(crate) fn new(
         program: &Program,
         rules: &ClausalProgram,
         tables: &[RelationAspect],
+        shares_views: bool,
     ) -> Option<SymbolicSystem> {
         let encoding = StepEncoding::new(without_step_numbers(rules.clone()));
         let wanted: PredicateSet = tables.iter().map(|&(_, predicate)| predicate).collect();
@@ -147,7 +150,11 @@ impl SymbolicSystem {
         system.add_idle_steps(&next_events, Before);
 
         system.add_batch(&next_events.before);
-        system.add_step(program);
+        let mut known = EncodedFacts::new();
+        if shares_views {
+            known = system.undisturbed_views(&next_events.before);
+        }
+        system.add_step(program, &known);
         system.add_idle_steps(&next_events, After);
         system.add_idle_steps(&next_events, Start);
 
@@ -363,10 +370,12 @@ impl SymbolicSystem {
         }
     }
 
-    /// Adds the actor's step, and its effects on the nodes and the network.
-    fn add_step(&mut self, program: &Program) {
+    /// Adds the actor's step, in which some facts are `known`, and its effects on the nodes and the
+    /// network.
+    fn add_step(&mut self, program: &Program, known: &EncodedFacts) {
         let guard = self.encoding.guard_at(&self.actor);
-        self.step = self.encoding.step(&guard, &self.kept(Before), &self.batch, &self.local);
+        let state = self.kept(Before);
+        self.step = self.encoding.step_knowing(known, &guard, &state, &self.batch, &self.local);
         for predicate in self.local.clone() {
             self.update_node_state(predicate);
             match self.encoding.program[predicate].arrival {
@@ -375,6 +384,32 @@ impl SymbolicSystem {
                 Some(ArrivalKind::Offer) | None => {}
             }
         }
+    }
+
+    /// Returns the facts of the idle step that the actor's step has too, whatever arrives. It
+    /// has only the views for which the solver would have to compare sets, or use induction.
+    ///
+    /// **Soundness.** Both steps start in the same state. So they deduce the same facts of a
+    /// predicate, unless its deductive rules read, directly or not, one of which facts may arrive.
+    fn undisturbed_views(&self, next_events: &EncodedFacts) -> EncodedFacts {
+        let rules = &self.encoding.program;
+        let deduced_from = |predicate: PredicateId| {
+            let clauses = rules.clauses_of(predicate).filter(|clause| clause.is_deductive());
+            clauses.flat_map(NormalClause::body_predicates).chain(rules[predicate].members())
+        };
+        let mut views = self.idle.facts.clone();
+        let may_arrive = |read| self.batch.contains_key(&read) || next_events.contains_key(&read);
+        let is_costly = |read: PredicateId| {
+            use AggregateKind::{Collection, Count, Sum};
+            matches!(rules[read].kind, PredicateKind::Aggregate(Count | Sum | Collection, _))
+                || self.encoding.structure.is_recursive[read]
+        };
+        views.retain(|&view, _| {
+            let mut cone = reachable([view], deduced_from);
+            cone.retain(|&read| !self.encoding.is_static(read));
+            cone.iter().copied().any(is_costly) && !cone.into_iter().any(may_arrive)
+        });
+        views
     }
 
     /// Adds the tables `latest` and `kept` of a predicate after the step.

@@ -48,7 +48,7 @@ mod terms;
 pub(crate) mod untranslated;
 mod views;
 
-pub(crate) use names::{relation_names, remembered_message, user_relation};
+pub(crate) use names::{relation_names, remembered_message, stored_message, user_relation};
 pub(crate) use operations::{arithmetic, compare, precedes};
 pub use premises::roles;
 pub(crate) use premises::{SerialNodes, faulty_nodes, named_nodes, serial_nodes, split_into_roles};

@@ -38,15 +38,15 @@ impl TransitionChecker {
     pub(super) fn new(program: &Program, rules: &ClausalProgram) -> Self {
         let mut tables: Vec<RelationAspect> =
             PredicateId::range(program.relations.len()).map(|relation| (Plain, relation)).collect();
-        let system = SymbolicSystem::new(program, rules, &tables).or_else(|| {
+        let describe =
+            |tables: &[RelationAspect]| SymbolicSystem::new(program, rules, tables, true);
+        let system = describe(&tables).or_else(|| {
             // Some observers have no transition system, such as one that reads `crashed`. No proof
             // can have used a system for them, so try again without them.
             let is_global =
                 |&(_, predicate): &RelationAspect| rules[predicate].time == TimeDomain::Global;
-            tables.retain(|table| {
-                !is_global(table) || SymbolicSystem::new(program, rules, &[*table]).is_some()
-            });
-            SymbolicSystem::new(program, rules, &tables)
+            tables.retain(|table| !is_global(table) || describe(&[*table]).is_some());
+            describe(&tables)
         });
         let system = system.expect("internal error: the rules of nodes have no transition system");
         TransitionChecker {

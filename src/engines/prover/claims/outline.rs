@@ -69,6 +69,9 @@ pub(crate) struct Outline {
     /// Whether the system has the views that nothing reads, so that guesses may use them.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_spare_views: bool,
+    /// Whether the step of the system reads views from the state. Only stored certificates lack it.
+    #[serde(default)]
+    pub shares_views: bool,
     /// The cubes that need no queries because they restate a proved claim, with that claim.
     pub restated: BTreeMap<usize, ClaimId>,
     /// The cubes, by their numbers.

@@ -3,6 +3,7 @@
 use super::{Aspect, Cube, Destructor, Operand, RelationAspect, tables};
 use crate::translate::{
     AggregateKind, ClausalProgram, PredicateId, PredicateKind, predicate_of, remembered_message,
+    stored_message,
 };
 use dedalus::program::connections::WIRE_COLUMNS;
 use dedalus::program::{
@@ -26,6 +27,9 @@ pub(crate) fn is_writable(cube: &Cube, program: &Program, rules: &ClausalProgram
             || rules.predicates[whole].relation.is_some()
             || remembered_message(program, predicate).is_some()
     };
+    let is_memory = |(aspect, predicate): RelationAspect| {
+        aspect == Aspect::Kept && stored_message(program, rules, predicate).is_some()
+    };
     // A lemma cannot take the remainder of a constant, as in `n % 2`.
     let is_size = |predicate: PredicateId| program.size_constant(RelationId(predicate.0)).is_some();
     let mut sides = cube.tests.iter().flat_map(|&(_, left, right)| [left, right]);
@@ -41,7 +45,7 @@ pub(crate) fn is_writable(cube: &Cube, program: &Program, rules: &ClausalProgram
     let is_static = tables(cube).all(|(_, predicate)| rules[predicate].is_static());
     (cube.is_about_states() || is_static)
         && !tables(cube).any(is_redirected)
-        && tables(cube).all(|(_, predicate)| has_name(predicate))
+        && tables(cube).all(|table| has_name(table.1) || is_memory(table))
         && !may_divide_size
 }
 
@@ -154,9 +158,13 @@ pub(crate) fn show_atom(
         return format!("{constant} == {size}");
     }
 
-    if let Some(message) = remembered_message(program, predicate) {
-        // The view is located at the sender, and its first column is the receiver.
+    let memory = remembered_message(program, predicate);
+    if let Some(message) = memory.or_else(|| stored_message(program, rules, predicate)) {
+        // It is located at the sender. Its first column is the receiver, unless the rule fixes that.
         let sender = columns.remove(0);
+        if columns.len() == program.relation(message).arity {
+            columns.insert(0, "_".to_string());
+        }
         let atom = show_atom(program, rules, (Aspect::Once, predicate_of(message)), columns);
         return if sender == "_" { atom } else { format!("{atom} from {sender}") };
     }

@@ -38,6 +38,19 @@ impl StepEncoding {
         batch: &EncodedFacts,
         cone: &PredicateSet,
     ) -> EncodedStep {
+        self.step_knowing(&EncodedFacts::new(), guard, state, batch, cone)
+    }
+
+    /// Like [`Self::step`], if `known` has the facts that some predicates have during the step. It
+    /// must have all predicates of a recursion, or none.
+    pub(crate) fn step_knowing(
+        &mut self,
+        known: &EncodedFacts,
+        guard: &ClauseAtom,
+        state: &EncodedFacts,
+        batch: &EncodedFacts,
+        cone: &PredicateSet,
+    ) -> EncodedStep {
         let structure = self.structure.clone();
         let mut order: Vec<PredicateId> =
             cone.iter().copied().filter(|&predicate| !self.is_static(predicate)).collect();
@@ -46,11 +59,13 @@ impl StepEncoding {
         let node = &guard.arguments[0];
         let mut encoder =
             StepEncoder { encoding: self, guard, node, state, batch, facts: state.clone() };
+        encoder.facts.extend(known);
+        let unknown = order.iter().copied().filter(|predicate| !known.contains_key(predicate));
         // Recursive predicates are read before they are defined.
-        for &predicate in order.iter().filter(|&&predicate| structure.is_recursive[predicate]) {
+        for predicate in unknown.clone().filter(|&predicate| structure.is_recursive[predicate]) {
             encoder.declare_recursive(predicate);
         }
-        for &predicate in &order {
+        for predicate in unknown {
             if structure.is_recursive[predicate] {
                 encoder.define_recursive(predicate);
             } else {

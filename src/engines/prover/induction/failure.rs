@@ -139,6 +139,8 @@ impl Induction<'_, '_> {
         let current = std::mem::replace(&mut self.outline.parts, failure.assumed.clone());
         let model = self.within(allowance, |induction| {
             STUCK_HORIZONS.into_iter().find_map(|horizon| {
+                // The instances of the earlier tries are what has swamped the solver.
+                induction.warm_starts.remove(&failure.obligation.title);
                 match induction.solve_within(&failure.obligation, horizon, NEARBY_WORK) {
                     QueryResult::Saturated(model) => Some(model),
                     QueryResult::Unsatisfiable(_) | QueryResult::Exhausted(_) => None,

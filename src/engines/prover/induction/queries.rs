@@ -5,6 +5,10 @@
 //! predicate that stands for a relation in one state of a query. A *reordered* state results from
 //! applying updates to one node in another order than a run does.
 
+use super::selection::{
+    FAR_COST_WITHIN_HORIZON, FAR_IMPLICATION_COST, IMPLICATION_COST, cost_of, delay_derivations,
+    drop_laws_of_quorums, drop_laws_of_sets, drop_unread_rules, tune_instantiation,
+};
 use super::{AfterUpdate, Induction, Obligation, ShownFacts};
 use crate::axioms::{SymbolicRun, with_background_axioms};
 use crate::claims::ProofPart;
@@ -14,30 +18,13 @@ use crate::encoding::{EncodedFacts, StepEncoding, equal, simplified};
 use crate::guess::Vocabulary;
 use crate::system::{StateCopies, SymbolicSystem, Version};
 use crate::translate::{
-    AggregateKind, ClauseBody, ClauseLiteral, PredicateId, PredicateKind, PredicateSet,
-    PredicateStructure, relation_names, remembered_message,
+    AggregateKind, ClauseBody, ClauseLiteral, PredicateId, PredicateKind, PredicateStructure,
+    relation_names, remembered_message,
 };
 use dedalus::plant_bug;
 use itertools::Itertools as _;
-use smt::terms::{Axiom, AxiomSource, SmtTerm, TermHead};
-use std::collections::{BTreeMap, BTreeSet};
-
-/// The cost of applying an invariant with a negated atom.
-const IMPLICATION_COST: u8 = 12;
-
-/// The same if it reads none of the state that the goal does. A query that ends at a horizon must
-/// get to it sooner.
-const FAR_IMPLICATION_COST: u8 = 60;
-const FAR_COST_WITHIN_HORIZON: u8 = 20;
-
-/// The cost of asking how a fact of a recursive view was derived. The answer has another such fact,
-/// so the invariant gets its turn first.
-const DERIVATION_COST: u8 = 24;
-
-/// Whether an axiom applies an invariant that reads none of the state that the goal does.
-pub(super) fn is_far_invariant(axiom: &Axiom) -> bool {
-    matches!(axiom.source, AxiomSource::Invariant(_)) && axiom.cost > IMPLICATION_COST
-}
+use smt::terms::{Axiom, AxiomSource, SmtTerm};
+use std::collections::BTreeMap;
 
 /// A body that has no match, with the name and the source of the axiom that says so.
 struct Constraint {
@@ -402,6 +389,9 @@ impl Induction<'_, '_> {
         if looks_nearby {
             delay_derivations(&mut axioms, &encoding, &structure);
         }
+        if looks_nearby && !self.is_checking_certificate() {
+            drop_laws_of_quorums(&mut axioms);
+        }
         tune_instantiation(&mut axioms);
         axioms
     }
@@ -505,103 +495,4 @@ pub(super) fn is_local(system: &SymbolicSystem, cube: &Cube, state: &EncodedFact
         *aspect == Kept && state.contains_key(predicate) && row.first() == Some(&node)
     });
     is_node_bound && reads_only_its_state
-}
-
-/// Leaves out that bodies imply their heads, except for the predicates in `needed`. If nothing
-/// reads a predicate negatively, then further facts of it cannot lead to a contradiction.
-fn drop_unread_rules(axioms: &mut Vec<Axiom>, encoding: &StepEncoding, needed: &PredicateSet) {
-    let names = BTreeSet::from_iter(
-        needed.iter().map(|&predicate| encoding.rules[predicate].name.as_str()),
-    );
-    axioms.retain(|axiom| {
-        let rule = axiom.name.strip_prefix("rule.").and_then(|rest| rest.rsplit_once('.'));
-        rule.is_none_or(|(head, _)| names.contains(head))
-    });
-}
-
-/// Lets the axioms wait which say that each fact of a recursive predicate has a derivation.
-fn delay_derivations(
-    axioms: &mut [Axiom],
-    encoding: &StepEncoding,
-    structure: &PredicateStructure,
-) {
-    let recursive =
-        encoding.rules.declarations().filter(|&(predicate, _)| structure.is_recursive[predicate]);
-    let names = BTreeSet::from_iter(recursive.map(|(_, declaration)| declaration.name.as_str()));
-    for axiom in axioms {
-        if axiom.name.strip_prefix("facts-have-causes.").is_some_and(|name| names.contains(name)) {
-            axiom.cost = DERIVATION_COST;
-        }
-    }
-}
-
-/// Leaves out the laws about the sizes of sets that would probably just add members forever.
-fn drop_laws_of_sets(axioms: &mut Vec<Axiom>, obligation: &Obligation) {
-    let is_among = |axiom: &Axiom, prefixes: &[&str]| {
-        prefixes.iter().any(|prefix| axiom.name.starts_with(prefix))
-    };
-    let reads_size = |axiom: &Axiom| {
-        is_among(axiom, &["groups-have-values", "facts-have-causes"])
-            && applies(&axiom.conclusion, "size/")
-    };
-
-    let mut dropped = Vec::new();
-    if !obligation.compares_counts {
-        dropped.push("all-sets-matter");
-    }
-    // A lemma with a prophecy needs just that quorums intersect.
-    if obligation.is_prophetic || !axioms.iter().any(reads_size) {
-        dropped.extend([
-            "subsets-are",
-            "proper-subsets",
-            "sizes-have",
-            "two-elements",
-            "three-sets",
-        ]);
-    }
-    axioms.retain(|axiom| !is_among(axiom, &dropped));
-}
-
-/// Adapts the heuristics for quantifier instantiation, which are made for whole runs, to queries
-/// about a few steps. This cannot make a proof wrong.
-fn tune_instantiation(axioms: &mut [Axiom]) {
-    for axiom in axioms {
-        // The conclusion of a lazy axiom is first taken to be true without telling the solver. A
-        // rule with a negated atom, which always has a cost, could then derive a false fact, and so
-        // hide a contradiction.
-
-        if axiom.cost > 0 {
-            axiom.is_lazy = false;
-        }
-        // Ask for the causes of each aggregate's result. Counts and sums are explained only if
-        // something reads them, because comparing their sets is expensive.
-        if axiom.name.starts_with("groups-have-values")
-            && !["size/", "sum/"].iter().any(|function| applies(&axiom.conclusion, function))
-        {
-            axiom.conclusion = axiom.conclusion.clone().asked(0);
-        }
-    }
-}
-
-/// Whether a formula applies a function whose name has this prefix.
-fn applies(formula: &SmtTerm, prefix: &str) -> bool {
-    let mut has_any = false;
-    formula.visit(&mut |term| {
-        if let TermHead::Function(function) = term.head()
-            && function.name.starts_with(prefix)
-        {
-            has_any = true;
-        }
-    });
-    has_any
-}
-
-/// Returns the cost of applying a constraint. An invariant with a negated atom makes the solver add
-/// facts, to which further invariants apply, so it waits until the others have had their turn.
-fn cost_of(source: AxiomSource, body: &[ClauseLiteral], of_implication: impl Fn() -> u8) -> u8 {
-    let adds_facts = body.iter().any(|literal| matches!(literal, ClauseLiteral::Negative(_)));
-    match source {
-        AxiomSource::Invariant(_) if adds_facts => of_implication(),
-        _ => 0,
-    }
 }

@@ -8,7 +8,7 @@
 use super::failure::Failure;
 use super::guesses::Guessing;
 use super::solve::FAR_HORIZON;
-use super::{Induction, Obligation};
+use super::{Induction, Obligation, story};
 use crate::claims::{PartProof, ProofPart};
 use crate::cubes::{self, Aspect, Cube};
 use crate::guess::{Vocabulary, is_routine};
@@ -159,6 +159,8 @@ impl Induction<'_, '_> {
 
         if let Some(guess) = guess {
             search.guessed_for.insert(guess, part);
+        } else if self.split_for_counts(part, &open) {
+            return true;
         } else if guessing == Guessing::Anything && part != search.root {
             self.presume_reachable(part, open.obligation.clone());
         }
@@ -168,6 +170,19 @@ impl Induction<'_, '_> {
             search.failures.push(Failure { obligation, model, assumed, guess });
         }
         guess.is_some()
+    }
+
+    /// A counterexample with counts may be spurious, so that the state after its step violates an
+    /// earlier lemma. The cases of a written lemma assume those, so this splits it. Returns whether
+    /// that is new.
+    fn split_for_counts(&mut self, part: ProofPart, open: &OpenObligation) -> bool {
+        let ProofPart::Reached(number) = part else { return false };
+        let has_counts = open.model.as_ref().is_some_and(story::has_counts);
+        let is_written = self.context.has_route() && !self.is_guess(part);
+        has_counts
+            && is_written
+            && open.obligation.is_about_step
+            && self.outline.split.insert(number)
     }
 
     /// A draft probably has all that a part needs, so this looks further before any other guess.

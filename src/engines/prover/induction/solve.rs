@@ -5,7 +5,7 @@
 //! another. Its [cost](smt::instantiation) says how far an instance is from the goal, so a query
 //! with a *horizon* on that cost always ends. Its model is then only a hint.
 
-use super::queries::is_far_invariant;
+use super::selection::{LAWS_OF_SIZES, is_among, is_far_invariant};
 use super::{Induction, Obligation};
 use crate::context::Context;
 use crate::cubes::{self, Aspect, Column};
@@ -96,7 +96,8 @@ impl Induction<'_, '_> {
     }
 
     /// Returns the ways to refute a hard query, which take turns. One has only the cubes about what
-    /// the goal reads. Another does not look inside lattice values, which many proofs only merge.
+    /// the goal reads. Another does not look inside lattice values, which many proofs only merge. A
+    /// third leaves counting to the lemmas.
     fn portfolio(&self, axioms: Vec<Axiom>) -> Vec<PortfolioEntry> {
         let mut opaque = axioms.clone();
         opaque.retain(|axiom| {
@@ -118,6 +119,11 @@ impl Induction<'_, '_> {
             let has_few = few.len() < axioms.len();
             let frugal = |axioms| PortfolioEntry { axioms, share: 2, stride: Stride::FRUGAL };
             portfolio.splice(..0, has_few.then(|| frugal(few)));
+            let mut uncounted = axioms.clone();
+            uncounted.retain(|axiom| !is_among(axiom, &LAWS_OF_SIZES));
+            if uncounted.len() < axioms.len() {
+                portfolio.insert(0, frugal(uncounted));
+            }
             // The first entry may go on from a shorter try, and is then the likeliest to win.
             let share = if self.looks_nearby() { 4 } else { 2 };
             portfolio.insert(0, PortfolioEntry { share, ..frugal(axioms) });

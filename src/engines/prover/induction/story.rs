@@ -9,7 +9,7 @@ mod trace;
 use super::{Induction, Obligation, ShownFacts};
 use crate::counterexample::printer::ModelPrinter;
 use crate::counterexample::{
-    CandidateCounterexample, PrintedSection, Remedy, symbol_and_predicate, tabulate,
+    CandidateCounterexample, PrintedSection, Remark, Remedy, symbol_and_predicate, tabulate,
 };
 use crate::cubes::{self, Aspect, Cube, NumericFacts, Operand, RelationAspect};
 use crate::encoding::EncodedFacts;
@@ -59,7 +59,9 @@ pub(crate) fn from_obligation(
     } else {
         printed = print_sections(&sections, rules, &mut printer);
     }
-    if has_function(model, "size/") {
+    let mut remarks = Vec::new();
+    if has_counts(model) {
+        remarks.push(Remark::Counts);
         printed.push(PrintedSection { label: "note", texts: vec![NOTE_ON_COUNTS.to_string()] });
     }
     lines.extend(tabulate(printed));
@@ -88,8 +90,13 @@ pub(crate) fn from_obligation(
         suggested_lemma: lemma.map(|cube| cubes::show(cube, program, rules)),
         is_reached,
         remedy: Remedy::Lemma,
-        remarks: Vec::new(),
+        remarks,
     }
+}
+
+/// Whether a model has the size of a set, which may not match the members that it shows.
+pub(super) fn has_counts(model: &PartialModel) -> bool {
+    has_function(model, "size/")
 }
 
 fn has_function(model: &PartialModel, prefix: &str) -> bool {

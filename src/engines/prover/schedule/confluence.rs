@@ -40,7 +40,7 @@ impl Schedule<'_> {
     }
 
     /// Returns the claims about the outputs, if catch-up and commuting updates prove them.
-    fn compare_runs(&mut self) -> Option<Vec<ClaimId>> {
+    pub(super) fn compare_runs(&mut self) -> Option<Vec<ClaimId>> {
         let limits = self.context.limits;
         let ledger = &self.prover.ledger;
         let goals = ledger.confluence_claims();

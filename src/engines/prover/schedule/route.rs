@@ -12,11 +12,14 @@
 
 use super::{Agreement, Schedule};
 use crate::claims::ClaimId;
+use crate::context::Context;
 use crate::induction::lemmas::withdraw_granted;
 use crate::meter::{Allowance, Metered as _};
 use crate::rations::{self, ProofLimits, SIDE_TASK};
 use crate::rule::Prover;
+use crate::rules::catch_up::can_compare_runs;
 use crate::rules::invariance::ByInduction;
+use crate::rules::quiescence::ByQuiescence;
 use dedalus::program::{Premises, Program};
 use itertools::Itertools as _;
 use semantics::mechanism::Mechanism;
@@ -102,6 +105,9 @@ impl Schedule<'_> {
                     allowance = Allowance { must_explain: false, ..allowance.with_total(total) };
                 }
                 prover.within(allowance, |prover| self.quiescence.take_route(prover, goals));
+                if prover.meter.may_guess() && !is_retry {
+                    find_obstacle(prover, &mut self.quiescence, goals);
+                }
             });
         }
         for goal in prover.ledger.unproved_among(goals) {
@@ -125,16 +131,54 @@ impl Schedule<'_> {
         claims.find(has_failed).map(Agreement::Open)
     }
 
+    /// Gives catch-up a short turn if the route to a stated outcome has failed for good. It may prove
+    /// confluence as it would without that outcome.
+    pub(super) fn catch_up_after_failure(&mut self) {
+        let Context { task, limits, .. } = self.context;
+        let is_due = self.has_missed_outcome() && task.outcome && limits.is_last;
+        if is_due && can_compare_runs(self.context) {
+            let meter = &self.prover.meter;
+            let total = limits.total.min(meter.charged_work() + SIDE_TASK);
+            self.within(meter.allow(SIDE_TASK).with_total(total), Self::compare_runs);
+        }
+    }
+
+    fn has_missed_outcome(&self) -> bool {
+        let has_failed = !self.lemmas.failed.is_empty() || !self.route_failures.is_empty();
+        has_failed && !self.context.program.outcomes.is_empty()
+    }
+
     /// Leaves the other rules only a short turn once the route to a stated outcome has failed. They
     /// hardly ever prove one without guesses, and the user is waiting for the failure.
     pub(super) fn shorten_after_failure(&mut self) {
-        let Prover { context, meter, .. } = &mut self.prover;
-        let has_failed = !self.lemmas.failed.is_empty() || !self.route_failures.is_empty();
-        if has_failed && !context.program.outcomes.is_empty() && !meter.may_guess() {
+        if self.has_missed_outcome() && !self.prover.meter.may_guess() {
+            let Prover { context, meter, .. } = &mut self.prover;
             let turn = rations::AFTER_ROUTE.of(context.limits.route);
             meter.allowance.total = meter.allowance.total.min(meter.charged_work() + turn);
         }
     }
+}
+
+/// If the work has ended among the guesses for some goals, finds what stands in their way given the
+/// guesses that are proved.
+fn find_obstacle(prover: &mut Prover<'_>, quiescence: &mut ByQuiescence, goals: &[ClaimId]) {
+    let has_result = |&goal: &ClaimId| {
+        let entry = &prover.ledger[goal];
+        entry.evidence.is_some() || entry.is_conditional || entry.counterexample.is_some()
+    };
+    let mut final_lemmas = quiescence.final_lemmas.values();
+    if goals.iter().any(has_result) || final_lemmas.any(|it| it.counterexample().is_some()) {
+        return;
+    }
+    let meter = &prover.meter;
+    let allowance = Allowance {
+        total: meter.charged_work() + ProofLimits::EXPLANATION / 2,
+        total_with_explanations: meter.charged_work() + ProofLimits::EXPLANATION,
+        must_explain: true,
+        guesses: false,
+        ..meter.allow(SIDE_TASK)
+    };
+    prover.within(allowance, |prover| quiescence.take_route(prover, goals));
 }
 
 /// Runs a stage with work of its own.

@@ -31,6 +31,21 @@ pub(crate) fn remembered_message(program: &Program, predicate: PredicateId) -> O
     is_memory.then(|| program.source_relation(view))
 }
 
+/// If a predicate stores what the only `once` rule of a message has sent, returns that message.
+pub(crate) fn stored_message(
+    program: &Program,
+    rules: &ClausalProgram,
+    predicate: PredicateId,
+) -> Option<RelationId> {
+    let memories = program.relation_ids().filter(|&id| {
+        program.helper_kind(id) == Some(HelperKind::Once) && rules.has_state(predicate_of(id))
+    });
+    let memory = memories.clone().find(|&id| predicate_of(id) == predicate)?;
+    let message = program.source_relation(memory);
+    let alike = memories.filter(|&id| program.source_relation(id) == message);
+    (alike.count() == 1).then_some(message)
+}
+
 /// Lists the relations behind some predicates for the user, without generated ones.
 pub(crate) fn relation_names(
     program: &Program,

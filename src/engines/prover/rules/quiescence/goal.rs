@@ -197,12 +197,17 @@ impl Quiescence<'_, '_, '_> {
             self.allow_guesses(rations::ALL);
             let holds = self.require_in_full(violation);
             plant_bug!(self.omitted, "final lemmas", holds = true);
-            if !holds {
+            if holds {
+                self.record_final_lemma(index, HintStatus::Conditional);
+            } else {
                 let status = HintStatus::after(self.take_counterexample_at_rest());
                 self.record_final_lemma(index, status);
-                return None;
+                // One answer has all failures.
+                if self.order == Order::SettlingFirst || !self.induction.explains {
+                    return None;
+                }
+                self.induction.grant_latest()?;
             }
-            self.record_final_lemma(index, HintStatus::Conditional);
             query.encoding.deny(body);
         }
         query.is_at_rest = true;

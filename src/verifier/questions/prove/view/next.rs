@@ -13,6 +13,9 @@ use verify::{Goal, GoalStatus, Verdict};
 const FALSE_LEMMA: &str = "if this run is legitimate, weaken the false lemma until it allows its \
     end; otherwise the lemma has found a bug in the program";
 
+const WRONG_COUNT: &str = "if only a wrong count makes this possible, say what that count is in an \
+    earlier lemma, with `latest` if the step computes it";
+
 /// Returns the suggestions, as clauses without a full stop.
 pub(crate) fn steps(proof: &ProveCase<'_>) -> Vec<String> {
     let mut steps = Vec::from_iter(view::advice_on_false_lemma(&proof.case()));
@@ -91,8 +94,8 @@ fn steps_toward_proof(proof: &ProveCase<'_>) -> Vec<String> {
     }
     if let Some(span) = needed_sum(proof) {
         steps.push(format!(
-            "the prover does no arithmetic on the `sum` at {}, so if the property depends on its \
-             value, keep a running total instead",
+            "the prover knows of the `sum` at {} only that equal summands give equal sums, so say \
+             in lemmas that the summands agree, or to bound it, keep a running total instead",
             proof.sources.file_and_line(span)
         ));
     }
@@ -134,6 +137,9 @@ fn advice_on_failures(proof: &ProveCase<'_>) -> Vec<String> {
         } else {
             steps.extend(advice_on_timers(proof, &story));
             steps.push(advice_on_story(&story));
+            if is_of_lemma && story.remarks.contains(&Remark::Counts) {
+                steps.push(WRONG_COUNT.to_string());
+            }
         }
     }
     steps.into_iter().unique().collect()
