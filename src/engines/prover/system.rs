@@ -386,8 +386,8 @@ impl SymbolicSystem {
         }
     }
 
-    /// Returns the facts of the idle step that the actor's step has too, whatever arrives. It
-    /// has only the views for which the solver would have to compare sets, or use induction.
+    /// Returns the facts of the idle step that the actor's step has too, whatever arrives. It has
+    /// only the views for which the solver would have to compare sets, or use induction.
     ///
     /// **Soundness.** Both steps start in the same state. So they deduce the same facts of a
     /// predicate, unless its deductive rules read, directly or not, one of which facts may arrive.

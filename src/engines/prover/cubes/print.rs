@@ -160,7 +160,7 @@ pub(crate) fn show_atom(
 
     let memory = remembered_message(program, predicate);
     if let Some(message) = memory.or_else(|| stored_message(program, rules, predicate)) {
-        // It is located at the sender. Its first column is the receiver, unless the rule fixes that.
+        // It is located at the sender. Its first column is the receiver, unless that is fixed.
         let sender = columns.remove(0);
         if columns.len() == program.relation(message).arity {
             columns.insert(0, "_".to_string());
@@ -258,7 +258,8 @@ fn column_name<'p>(
     if column >= width {
         return STAMP_VARIABLES[column - width];
     }
-    let Some(relation) = rules[predicate].relation else { return "N" };
+    let named = rules[predicate].relation.or_else(|| stored_message(program, rules, predicate));
+    let Some(relation) = named else { return "N" };
 
     // Columns are counted from the end, because only some atoms start with a location.
     let from_end = width - 1 - column;

@@ -7,8 +7,8 @@
 
 use super::failure::Failure;
 use super::guesses::Guessing;
-use super::solve::FAR_HORIZON;
-use super::{Induction, Obligation, story};
+use super::solve::{FAR_HORIZON, has_counts};
+use super::{Induction, Obligation};
 use crate::claims::{PartProof, ProofPart};
 use crate::cubes::{self, Aspect, Cube};
 use crate::guess::{Vocabulary, is_routine};
@@ -177,12 +177,12 @@ impl Induction<'_, '_> {
     /// that is new.
     fn split_for_counts(&mut self, part: ProofPart, open: &OpenObligation) -> bool {
         let ProofPart::Reached(number) = part else { return false };
-        let has_counts = open.model.as_ref().is_some_and(story::has_counts);
         let is_written = self.context.has_route() && !self.is_guess(part);
-        has_counts
-            && is_written
-            && open.obligation.is_about_step
-            && self.outline.split.insert(number)
+        let is_doubtful = open.model.as_ref().is_some_and(has_counts);
+        if !is_written || !is_doubtful || !open.obligation.is_about_step {
+            return false;
+        }
+        self.outline.split.insert(number)
     }
 
     /// A draft probably has all that a part needs, so this looks further before any other guess.

@@ -37,6 +37,11 @@ pub(super) fn near_goal(model: &PartialModel) -> PartialModel {
     near
 }
 
+/// Whether a model has the size of a set, which may not match the members that it shows.
+pub(super) fn has_counts(model: &PartialModel) -> bool {
+    model.facts.iter().any(|fact| fact.function.name.starts_with("size/"))
+}
+
 impl Induction<'_, '_> {
     /// Whether the queries encode several steps or states, and so need long chains of instances.
     pub(super) fn has_large_queries(&self) -> bool {

@@ -6,6 +6,7 @@
 
 mod trace;
 
+use super::solve::has_counts;
 use super::{Induction, Obligation, ShownFacts};
 use crate::counterexample::printer::ModelPrinter;
 use crate::counterexample::{
@@ -92,11 +93,6 @@ pub(crate) fn from_obligation(
         remedy: Remedy::Lemma,
         remarks,
     }
-}
-
-/// Whether a model has the size of a set, which may not match the members that it shows.
-pub(super) fn has_counts(model: &PartialModel) -> bool {
-    has_function(model, "size/")
 }
 
 fn has_function(model: &PartialModel, prefix: &str) -> bool {

@@ -131,8 +131,8 @@ impl Schedule<'_> {
         claims.find(has_failed).map(Agreement::Open)
     }
 
-    /// Gives catch-up a short turn if the route to a stated outcome has failed for good. It may prove
-    /// confluence as it would without that outcome.
+    /// Gives catch-up a short turn if the route to a stated outcome has failed for good. It may
+    /// prove confluence as it would without that outcome.
     pub(super) fn catch_up_after_failure(&mut self) {
         let Context { task, limits, .. } = self.context;
         let is_due = self.has_missed_outcome() && task.outcome && limits.is_last;

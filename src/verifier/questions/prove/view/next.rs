@@ -94,8 +94,8 @@ fn steps_toward_proof(proof: &ProveCase<'_>) -> Vec<String> {
     }
     if let Some(span) = needed_sum(proof) {
         steps.push(format!(
-            "the prover knows of the `sum` at {} only that equal summands give equal sums, so say \
-             in lemmas that the summands agree, or to bound it, keep a running total instead",
+            "the prover can only equate the `sum` at {} with a sum of the same summands, and not \
+             with a running total or a count; to bound a total, use a running one alone",
             proof.sources.file_and_line(span)
         ));
     }
@@ -225,11 +225,13 @@ fn open_properties<'a>(proof: &ProveCase<'a>) -> impl Iterator<Item = &'a Proper
         .map(|(_, property)| property)
 }
 
-/// Returns a rule with a `sum` aggregate that an unproved invariant may depend on.
+/// Returns a rule with a `sum` aggregate that an unproved invariant or outcome may depend on.
 fn needed_sum(proof: &ProveCase<'_>) -> Option<Span> {
     let program = proof.program;
-    let invariants = open_properties(proof).filter(|property| property.kind == PropertyKind::Never);
-    let is_needed = program.cone_of_influence(invariants.map(|property| property.relation));
+    let goals = open_properties(proof).filter(|property| {
+        property.kind == PropertyKind::Never || program.stated_outcome(property.relation).is_some()
+    });
+    let is_needed = program.cone_of_influence(goals.map(|property| property.relation));
     let mut rules = program.rules_and_observers().filter(|it| !program.implements_connections(it));
     let rule = rules.find(|rule| is_needed[rule.head.relation] && has_sum(rule))?;
     Some(rule.span)
