@@ -375,8 +375,8 @@ const MUTANTS: &[(&str, &str)] = &[
     ),
     (
         "other facts",
-        "nodes a, b; never bad; keep r, off; e(#a, 1, 2); r(#a, 1)@1; r(Y) :- r(X), e(X, Y), Y != 1;
-         up(#b); off()@next :- up(#b); bad() :- r(#a, 1), off(#b);
+        "nodes a, b; never bad; keep r, off; e(#a, 1, 2); r(#a, 1)@1; r(Y) :- r(X), m(X, Y), Y != 1;
+         m(#a, X, Y)@async :- e(X, Y); up(#b); off()@next :- up(#b); bad() :- r(#a, 1), off(#b);
          lemma never kept r(#a, _), kept off(#b);",
     ),
     (
@@ -440,7 +440,8 @@ const MUTANTS: &[(&str, &str)] = &[
     (
         "integer bounds",
         "nodes a; finally never bad; table n(-> x); n(#a, 0)@1; limit(#a, ((1, 2), 3));
-         bad(X) :- n(X), limit((L, _)), X < L; n(X + 1)@next :- bad(X); // infinite",
+         bound(L) :- limit((L, _)); bad(X) :- n(X), bound(L), X < L;
+         n(X + 1)@next :- bad(X); // infinite",
     ),
     ("only at rest", "CUT_SHORT // guesses, infinite"),
     ("earlier at rest", "CUT_SHORT // guesses, infinite"),
